@@ -18,6 +18,7 @@ type Statement struct {
 	Text    string
 	QueryID int64
 	Rows    float64 // per call; 0 if unknown
+	Blocks  float64 // buffer accesses per call; 0 if unknown
 	Rate    float64 // calls per second
 	Share   float64 // fraction of the primary's execution time
 }
@@ -65,14 +66,10 @@ func (c *comparison) run(ctx context.Context) error {
 
 	variants := make([][]*variant, len(c.Statements))
 	err := c.planEach(ctx, c.From.At, c.parseStatements(), func(p planner, i int, plan statement.Plan) error {
-		text := c.Statements[i].Text
-		variants[i] = []*variant{{index: i, values: c.bindings[i], now: plan, then: plan}}
-		for _, v := range p.alternatives(text, c.bindings[i]) {
-			// The application cannot be using a value that the statement rejects.
-			if plan, err := p.plan(ctx, text, v.values); err == nil {
-				v.index, v.now = i, plan
-				variants[i] = append(variants[i], v)
-			}
+		variants[i] = p.variants(ctx, c.Statements[i], variant{values: c.bindings[i], now: plan})
+		for _, v := range variants[i] {
+			v.index = i
+			v.then = v.now
 		}
 		return nil
 	})
@@ -84,20 +81,41 @@ func (c *comparison) run(ctx context.Context) error {
 	}
 
 	for i, s := range c.Statements {
-		if c.changes[i].Skipped == "" {
-			c.changes[i] = newChange(s, variants[i])
+		usable := slices.DeleteFunc(slices.Clone(variants[i]), func(v *variant) bool { return v.err != nil && !v.changed })
+		if len(usable) > 0 {
+			c.changes[i] = newChange(s, usable)
+		} else if len(variants[i]) > 0 {
+			c.skip(i, variants[i][0].err)
 		}
 	}
 	return nil
 }
 
-// newChange shows the variant that changes first, or else variants[0], the typical one. What also lists the others, so
-// that a harmless change does not hide a later one. Other states are only listed, so they trigger no policy.
+// chooseVariant returns the variant that dates a statement's change: a decisive one, or the guess with which half of
+// the weight has changed, whichever is earlier. If there is none, it returns the likeliest unchanged guess. changed
+// is sorted by date.
+func chooseVariant(all, changed []*variant) *variant {
+	for i, v := range changed {
+		if v.decisive || totalWeight(changed[:i+1]) >= 0.5 {
+			return v
+		}
+	}
+	for _, v := range all {
+		if !v.changed && v.weight > 0 {
+			return v
+		}
+	}
+	return all[0] // the others could not be planned
+}
+
+// newChange shows one variant. What also lists the changes of variants[0], the likeliest, and of its alternatives, so
+// that a harmless change does not hide a later one, and an unlikely change is visible without triggering a policy.
 func newChange(s Statement, variants []*variant) Change {
 	shown := slices.DeleteFunc(slices.Clone(variants), func(v *variant) bool { return !v.changed })
 	slices.SortStableFunc(shown, func(a, b *variant) int { return a.flipsAt.Compare(b.flipsAt) })
+	first := chooseVariant(variants, shown)
+	shown = slices.DeleteFunc(shown, func(v *variant) bool { return v.label == otherGuessLabel })
 	shown = append(shown, variants[0])
-	first := shown[slices.IndexFunc(shown, func(v *variant) bool { return !v.otherState })]
 
 	var summaries []string
 	seen, added := map[string]bool{}, math.Inf(-1)

@@ -101,6 +101,9 @@ func TestChangesTryBusyKeysAndStatesWithoutShowingThem(t *testing.T) {
 
 	for days, temporary := range map[int]bool{12: false, 40: true, 90: false} {
 		o.Until = from.At.AddDate(0, 0, days)
+		if err := s.Apply(within(t), from.Project(planonly.Projection{At: o.Until, Rows: o.Rows(o.Until)})); err != nil {
+			t.Fatal(err)
+		}
 		changes, err := s.Changes(within(t), o)
 		if err != nil {
 			t.Fatal(err)
@@ -121,6 +124,73 @@ func TestChangesTryBusyKeysAndStatesWithoutShowingThem(t *testing.T) {
 				t.Errorf("%+v contains a parameter value", c)
 			}
 		}
+	}
+}
+
+// Only the most common state gets a parallel plan when the table grows.
+func TestChangesInferValuesFromBufferAccesses(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t, "autovacuum=off")
+	pg.Exec(t, "postgres", `CREATE TABLE jobs AS SELECT i AS id, CASE WHEN i <= 8 THEN i % 2 ELSE 2 END AS state
+		FROM generate_series(1, 10000) i; CREATE INDEX ON jobs (state); ANALYZE jobs`)
+	s := emptyCopy(t, pg, "postgres", "plan")
+	from := read(t, pg, "postgres", nil)
+	o := planonly.Outlook{From: from, Until: from.At.AddDate(0, 0, 2),
+		Rows: func(time.Time) map[string]float64 { return map[string]float64{"public.jobs": 1e6} }}
+
+	wholeTable := float64(from.Tables[0].Size.Pages)
+	for blocks, wantDate := range map[float64]bool{3: false, wholeTable: true} {
+		o.Statements = []planonly.Statement{{Text: "SELECT sum(id) FROM jobs WHERE state = $1", Rows: 1, Blocks: blocks}}
+		changes, err := s.Changes(within(t), o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if hasDate := !changes[0].FlipsAt.IsZero(); hasDate != wantDate {
+			t.Errorf("with %v blocks per call, the change is %+v; want a date: %v", blocks, changes[0], wantDate)
+		}
+	}
+}
+
+// The planner calls the function for its estimate. Once the table has grown, the call fails for the busiest key.
+func TestChangesKeepAStatementIfOneVariantFails(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t, "autovacuum=off")
+	pg.Exec(t, "postgres", `CREATE TABLE jobs AS SELECT i AS id, i * (i % 2) AS owner FROM generate_series(1, 100) i;
+		CREATE FUNCTION accepts(value int) RETURNS bool STABLE LANGUAGE plpgsql AS $$ BEGIN
+			IF value = 0 AND pg_relation_size('jobs') > 1e6 THEN RAISE 'rejected'; END IF; RETURN true; END $$;
+		CREATE INDEX ON jobs (owner); ANALYZE jobs`)
+	s := emptyCopy(t, pg, "postgres", "plan")
+	from := read(t, pg, "postgres", nil)
+
+	changes, err := s.Changes(within(t), planonly.Outlook{From: from, Until: from.At.AddDate(0, 0, 2),
+		Rows: func(time.Time) map[string]float64 { return map[string]float64{"public.jobs": 1e5} },
+		Statements: []planonly.Statement{
+			{Text: "SELECT * FROM jobs WHERE owner = $1 AND id > accepts($1)::int", Rows: 1},
+			{Text: "SELECT * FROM jobs WHERE id > accepts(0)::int"},
+		}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := from.At.AddDate(0, 0, 1); changes[0].Skipped != "" || !changes[0].FlipsAt.Equal(want) {
+		t.Errorf("with one failing variant, the change is %+v; want one at %v", changes[0], want)
+	}
+	if changes[1].Skipped == "" {
+		t.Errorf("without a working variant, the change is %+v; want the statement to be skipped", changes[1])
+	}
+}
+
+func TestShiftedClockCostsAsMuchAsOnThePrimary(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t, "autovacuum=off")
+	pg.Exec(t, "postgres", "CREATE TABLE log AS SELECT now() AS at FROM generate_series(1, 1000); ANALYZE log")
+	s := emptyCopy(t, pg, "postgres", "plan")
+	from := read(t, pg, "postgres", nil)
+
+	const query = "SELECT * FROM log WHERE at < now()"
+	changes, err := s.Changes(within(t), planonly.Outlook{From: from, Until: from.At.AddDate(0, 0, 1),
+		Rows: func(time.Time) map[string]float64 { return nil }, Statements: []planonly.Statement{{Text: query}}})
+	if want := explain(t, pg, "postgres", query).Cost; err != nil || changes[0].CostThen != want {
+		t.Errorf("Changes = %+v, %v; want the cost %v", changes, err, want)
 	}
 }
 

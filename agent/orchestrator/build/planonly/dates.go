@@ -43,10 +43,10 @@ func (c *comparison) dateChanges(ctx context.Context, variants []*variant) error
 
 // bisect dates variants that have today's plan on the day from, and another on the day until.
 func (c *comparison) bisect(ctx context.Context, from, until int, variants []*variant) error {
+	for _, v := range variants {
+		v.flipsAt = c.date(until) // remains if the variant cannot be planned on an earlier day
+	}
 	if len(variants) == 0 || until-from == 1 {
-		for _, v := range variants {
-			v.flipsAt = c.date(until)
-		}
 		return nil
 	}
 
@@ -68,12 +68,16 @@ func (c *comparison) bisect(ctx context.Context, from, until int, variants []*va
 	return c.bisect(ctx, middle, until, late)
 }
 
-// planVariants explains variants at a time. If one fails, its statement is marked as skipped.
+// planVariants explains variants at a time. A variant that fails is not planned again.
 func (c *comparison) planVariants(
 	ctx context.Context, at time.Time, tables map[string]bool, variants []*variant, visit func(*variant, statement.Plan),
 ) error {
 	return c.withPlanner(ctx, at, tables, func(p planner) error {
 		for _, v := range variants {
+			if v.err != nil {
+				continue
+			}
+
 			plan, err := p.plan(ctx, c.Statements[v.index].Text, v.values)
 			switch {
 			case err == nil:
@@ -81,7 +85,7 @@ func (c *comparison) planVariants(
 			case p.Tx.Conn().IsClosed():
 				return err
 			default:
-				c.skip(v.index, err)
+				v.err = err
 			}
 		}
 		return nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"regexp"
 	"slices"
 	"time"
 
@@ -61,11 +62,21 @@ func (p planner) plan(ctx context.Context, text string, b binding) (statement.Pl
 		values[param.Number] = fmt.Sprintf("$%d", unknown)
 	}
 
-	plan, err := p.Explain(ctx, statement.Bind(s.SQL, values))
+	plan, err := p.Explain(ctx, statement.Bind(p.freezeClock(s.SQL), values))
 	if err != nil && len(b) > 0 && !p.Tx.Conn().IsClosed() {
 		return plan, errValues
 	}
 	return plan, err
+}
+
+// shiftedClock matches the usual clock functions as statement.ParseAhead writes them.
+var shiftedClock = regexp.MustCompile(`(?i)\((now\(\)|current_timestamp) \+ '`)
+
+// freezeClock replaces the call in a shifted clock with its result. The planner would otherwise charge each filtered row
+// for both the call and the shift, and prefer an index sooner than the primary does.
+func (p planner) freezeClock(sql string) string {
+	clock := p.At.Add(-p.ahead).Format(time.RFC3339Nano)
+	return shiftedClock.ReplaceAllLiteralString(sql, "('"+clock+"'::timestamptz + '")
 }
 
 // calibrate chooses values with which the planner expects as many rows as a call returns on the primary. The first
@@ -75,10 +86,7 @@ func (p planner) calibrate(ctx context.Context, text string, rows float64) bindi
 	best, misfit, choices := binding{}, 0.0, map[int][]choice{}
 	try := func(number int, c choice, below float64) bool {
 		plan, err := p.plan(ctx, text, best.with(number, c))
-		if plan.Type == "ModifyTable" && len(plan.Plans) > 0 {
-			plan = plan.Plans[len(plan.Plans)-1]
-		}
-		distance := math.Abs(math.Log((plan.PlanRows + 1) / (rows + 1)))
+		distance := rowDistance(plan, rows)
 		if err != nil || distance >= below {
 			return false
 		}
@@ -108,11 +116,19 @@ func (p planner) calibrate(ctx context.Context, text string, rows float64) bindi
 	return best
 }
 
+// rowDistance returns the logarithm of the factor by which a plan's estimate differs from the rows of a call.
+func rowDistance(plan statement.Plan, rows float64) float64 {
+	if plan.Type == "ModifyTable" && len(plan.Plans) > 0 {
+		plan = plan.Plans[len(plan.Plans)-1]
+	}
+	return math.Abs(math.Log((plan.PlanRows + 1) / (rows + 1)))
+}
+
 // choices lists the values to try for a parameter, the most likely first.
 func (p planner) choices(s statement.Statement, param statement.Parameter, rows float64) (all []choice) {
 	table, column := p.columnOf(s, param)
 	endsRange := !isLowerBound(param) && slices.ContainsFunc(s.Parameters, func(other statement.Parameter) bool {
-		return other.Column == param.Column && isLowerBound(other)
+		return other.Column == param.Column && slices.Equal(other.Relations, param.Relations) && isLowerBound(other)
 	})
 
 	switch {

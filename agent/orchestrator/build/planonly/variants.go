@@ -1,6 +1,7 @@
 package planonly
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -11,6 +12,8 @@ import (
 const (
 	maxStates   = 12 // a column with more values is treated as a key
 	maxVariants = 25 // for one statement
+
+	otherGuessLabel = " (for other likely values)"
 )
 
 // variant is a statement with one set of parameter values.
@@ -18,8 +21,10 @@ type variant struct {
 	index  int // in Outlook.Statements
 	values binding
 	label  string // describes the values, and must not contain them; empty for the typical ones
-	// otherState means that the statement may never use these values, because many queries name a fixed state.
-	otherState bool
+
+	weight   float64 // the probability that these are the usual values; 0 for an alternative
+	decisive bool    // its change alone dates the statement
+	err      error   // why it could not be planned on some day
 
 	now, then statement.Plan
 	flipsAt   time.Time
@@ -27,10 +32,37 @@ type variant struct {
 	reverted  bool // today's plan has returned, and then is the last other one
 }
 
+// variants returns the likeliest guess for a statement, its alternatives, and the other guesses, with today's plans.
+func (p planner) variants(ctx context.Context, of Statement, start variant) []*variant {
+	s, _ := statement.Parse(of.Text) // it has been planned
+	seen := p.newEvidence(s, of, start.now)
+	guesses := p.guessValues(ctx, of, start, seen)
+	typical := guesses[0]
+	all := []*variant{typical}
+
+	for _, v := range p.alternatives(s, typical.values) {
+		plan, err := p.plan(ctx, of.Text, v.values)
+		if err != nil { // the application cannot be using a value that the statement rejects
+			continue
+		}
+		v.now = plan
+
+		// A few busy keys can hide in a low mean, but a high mean shows that ordinary keys do little of the work.
+		isTooSmall := plan.Cost < typical.now.Cost && seen.fit(plan) < minOdds*seen.fit(typical.now)
+		v.decisive = v.decisive && !isTooSmall
+		all = append(all, v)
+	}
+
+	for _, v := range guesses[1:] {
+		v.label = otherGuessLabel
+		all = append(all, v)
+	}
+	return all
+}
+
 // alternatives varies one parameter of the typical values at a time: a state takes each of its values, and a key its
 // most common value and an ordinary one.
-func (p planner) alternatives(text string, typical binding) (all []*variant) {
-	s, _ := statement.Parse(text) // it has been planned
+func (p planner) alternatives(s statement.Statement, typical binding) (all []*variant) {
 	for _, param := range s.Parameters {
 		_, column := p.columnOf(s, param)
 		isEquality := param.Place == statement.Equal || param.Place == statement.In && param.Element == 0
@@ -43,7 +75,7 @@ func (p planner) alternatives(text string, typical binding) (all []*variant) {
 		add := func(choose choice, kind string) {
 			if value, _ := choose(column, p.At); value != usual && len(all) < maxVariants {
 				label := fmt.Sprintf(" (for %s of %s)", kind, column.Name)
-				all = append(all, &variant{values: typical.with(param.Number, choose), label: label, otherState: isState})
+				all = append(all, &variant{values: typical.with(param.Number, choose), label: label, decisive: !isState})
 			}
 		}
 
