@@ -1,15 +1,19 @@
 package orchestrator_test
 
 import (
+	"context"
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
+	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/build/planonly"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/cluster/pace/pacetest"
 	"foreshadow/forecast"
+	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -66,6 +70,62 @@ func TestPlanInstanceShowsFuturePlansAndTheirChanges(t *testing.T) {
 	}
 	if len(changes) != 4 || changes[1].What == "" || changes[0].Statement != "SELECT count(*) FROM orders" || changes[0].CostThen < 1000*changes[0].CostNow {
 		t.Errorf("changes: %+v, want 4, led by the count with 1000 times its cost", changes)
+	}
+}
+
+// The planner applies === to the most common values, so its error quotes one of them.
+const hiddenValuesSQL = `
+CREATE TABLE people AS SELECT i AS id, 'secret' || i * (i % 2) AS email, 'secret' || i % 3 AS token
+	FROM generate_series(1, 100) i;
+CREATE TABLE notes8 (hidden text); CREATE TABLE notes14 (hidden text); -- named by the rules of primary.masked
+CREATE INDEX ON people (email); CREATE INDEX ON people (token); CREATE INDEX ON people (lower(token));
+CREATE FUNCTION reject(text, name) RETURNS bool LANGUAGE plpgsql AS $$ BEGIN RETURN $1::regclass > 0; END $$;
+CREATE OPERATOR === (FUNCTION = reject, LEFTARG = text, RIGHTARG = name, RESTRICT = eqsel); ANALYZE`
+
+func TestPlanChangesShowNoMaskedOrExcludedValues(t *testing.T) {
+	t.Parallel()
+	p := newPrimary(t, hiddenValuesSQL)
+	p.growth = map[string]float64{"public.people": 1e6}
+	for _, column := range []string{"email", "token", "lower(token)"} {
+		for _, condition := range []string{" = $1", " === current_user"} {
+			query := "SELECT * FROM people WHERE " + column + condition
+			p.load = append(p.load, forecast.QueryLoad{Fingerprint: fmt.Sprint(len(p.load)), Query: query})
+		}
+	}
+
+	conn := p.Conn(t, p.db)
+	token := history.Exclusion{Schema: "public", Table: "people", Column: "token", Number: 3}
+	if err := conn.QueryRow(within(t), "SELECT 'people'::regclass::oid").Scan(&token.OID); err != nil {
+		t.Fatal(err)
+	}
+	source := p.source()
+	source.Excluded = history.Exclusions{token}
+	source.Statistics = func(ctx context.Context) (planonly.Statistics, error) {
+		statistics, err := planonly.Read(ctx, conn, token)
+		statistics.At = now
+		return statistics, err
+	}
+	o := newOrchestrator(t, p, func(o *orchestrator.Options) {
+		o.Source = func(string) (plan.Source, error) { return source, nil }
+		o.Masking = p.masked
+	})
+	build(t, o, "plans", map[string]string{"fidelity": "plan"})
+
+	changes, err := o.QueryPlans.PlanChanges(within(t), "shop", "plans")
+	if err != nil || len(changes) != len(p.load) {
+		t.Fatalf("PlanChanges = %+v, %v; want %d statements", changes, err, len(p.load))
+	}
+	for _, c := range changes {
+		if strings.Contains(fmt.Sprint(c), "secret") {
+			t.Errorf("%+v contains a value of the primary", c)
+		}
+		if strings.HasSuffix(c.Statement, "$1") && c.FlipsAt.IsZero() {
+			t.Errorf("%+v has no date, want a plan change", c)
+		}
+		wantSkipped := strings.Contains(c.Statement, "email ===") // an excluded column has no values to fail on
+		if skipped := c.Skipped != ""; skipped != wantSkipped {
+			t.Errorf("%s: skipped = %v (%s), want %v", c.Statement, skipped, c.Skipped, wantSkipped)
+		}
 	}
 }
 
