@@ -129,6 +129,8 @@ type QueryLoad struct {
 	CallsPerSec Quantiles
 	MsPerSec    Quantiles
 	RowsPerCall float64 // mean rows returned or changed; 0 if unknown
+
+	BlocksPerCall float64 // mean buffer accesses; 0 if unknown
 }
 
 // RoleUsage is what pg_stat_statements has counted for one role and one statement, across resets. Its times are

@@ -185,11 +185,13 @@ func (l loads) statements(run forecast.Run, horizon time.Time) ([]forecast.Query
 		if measure != series.LoadCalls || len(calls.Points) == 0 {
 			continue
 		}
-		times, rows := resultOf(run.Results, series.LoadTimeMS.Of(object)), l.samples.rowsPerCall(object)
+		times := resultOf(run.Results, series.LoadTimeMS.Of(object))
+		rows := l.samples.perCall(series.LoadRows, object)
+		blocks := l.samples.perCall(series.LoadBlocks, object)
 		for h := range 24 {
 			at := first.Add(time.Duration(h) * time.Hour)
 			q := forecast.QueryLoad{Fingerprint: object, Query: calls.Series.Text, At: at,
-				CallsPerSec: grown(sameHour(&calls, l.samples.at, at), factor), RowsPerCall: rows}
+				CallsPerSec: grown(sameHour(&calls, l.samples.at, at), factor), RowsPerCall: rows, BlocksPerCall: blocks}
 			if times != nil && len(times.Points) > 0 {
 				q.MsPerSec = grown(sameHour(times, l.samples.at, at), factor)
 			}

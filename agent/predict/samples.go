@@ -91,13 +91,13 @@ func (s samples) join(former, now forecast.Series, at time.Time) {
 	s.series[now.ID] = own
 }
 
-// rowsPerCall returns the mean number of rows that a statement returns or changes, or 0 if unknown.
-func (s samples) rowsPerCall(statement string) float64 {
+// perCall returns the mean of a measure, such as rows, for one call of a statement, or 0 if unknown.
+func (s samples) perCall(measure series.Measure, statement string) float64 {
 	calls := mean(s.series[series.LoadCalls.Of(statement)].Values)
 	if calls <= 0 {
 		return 0
 	}
-	return mean(s.series[series.LoadRows.Of(statement)].Values) / calls
+	return mean(s.series[measure.Of(statement)].Values) / calls
 }
 
 // complete drops the current, incomplete step if there is enough history, because its mean may cover only a few

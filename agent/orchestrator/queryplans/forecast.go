@@ -41,7 +41,7 @@ func statements(state forecast.PredictedState) []planonly.Statement {
 		if !ok {
 			i = len(out)
 			at[q.Fingerprint] = i
-			out = append(out, planonly.Statement{Text: q.Query, QueryID: id, Rows: q.RowsPerCall})
+			out = append(out, planonly.Statement{Text: q.Query, QueryID: id, Rows: q.RowsPerCall, Blocks: q.BlocksPerCall})
 		}
 		hours[q.Fingerprint]++
 		out[i].Rate += (q.CallsPerSec.P50 - out[i].Rate) / hours[q.Fingerprint]
