@@ -123,7 +123,7 @@ func TestPlanChangesShowNoMaskedOrExcludedValues(t *testing.T) {
 			t.Errorf("%+v has no date, want a plan change", c)
 		}
 		wantSkipped := strings.Contains(c.Statement, "email ===") // an excluded column has no values to fail on
-		if skipped := c.Skipped != ""; skipped != wantSkipped {
+		if skipped := c.Skipped == "a function failed with SQLSTATE 42P01"; skipped != wantSkipped {
 			t.Errorf("%s: skipped = %v (%s), want %v", c.Statement, skipped, c.Skipped, wantSkipped)
 		}
 	}

@@ -3,13 +3,17 @@ package planonly
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/statement"
 )
 
@@ -182,6 +186,13 @@ func (c *comparison) parseStatements() []int {
 }
 
 func (c *comparison) skip(i int, err error) {
+	// The planner calls a user's operator with the most common values, and any error within it can quote one.
+	failure, ok := errors.AsType[*pgconn.PgError](err)
+	isInUserFunction := ok && strings.Count(failure.Where, "function ") > 1 // the outermost one runs EXPLAIN
+	if isInUserFunction && failure.Code != sqlerr.InsufficientPrivilege {
+		c.changes[i].Skipped = "a function failed with SQLSTATE " + failure.Code
+		return
+	}
 	c.changes[i].Skipped = restore.Failure{Err: err}.Reason()
 }
 
