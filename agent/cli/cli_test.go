@@ -15,6 +15,15 @@ func TestConnectionStringMayFollowDoubleDash(t *testing.T) {
 	}
 }
 
+func TestRepeatedMigrationFlagIsRefused(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	args := []string{"test", "host=" + t.TempDir(), "--instance=weekly", "--migration=a.sql", "--migration=b.sql"}
+	if status := Main(args, nil, &out, &out); status != 2 || !strings.Contains(out.String(), "--migration once") {
+		t.Errorf("got status %d and %q, want 2 and a refusal", status, &out)
+	}
+}
+
 // The flag -rewrite updates the manual.
 func TestStatusScreenMatchesTheManual(t *testing.T) {
 	t.Parallel()

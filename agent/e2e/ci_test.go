@@ -88,7 +88,12 @@ func TestCIJobRunsAsReaderLoginAcrossRebuild(t *testing.T) {
 
 	program := buildClient(t)
 	path := filepath.Dir(program) + ":" + os.Getenv("PATH")
-	checkClientRefusals(t, clientBuild{command: []string{program}})
+	client := clientBuild{command: []string{program}, dir: j.dir}
+	checkClientRefusals(t, client)
+	client.expect(t, 2, "not an agent", "test", d.primary, "--instance=weekly", "--migration=migrations", "--junit-file=new/a.xml")
+	if got := readOptional(t, filepath.Join(j.dir, "new/a.xml")); !strings.Contains(got, "<error") {
+		t.Errorf("JUnit file in a new directory = %q, want an error", got)
+	}
 	t.Run("GitHub", func(t *testing.T) { checkGitHubAction(t, newCIRunner(t, d, path)) })
 	t.Run("GitLab", func(t *testing.T) { checkGitLabTemplate(t, newCIRunner(t, d, path)) })
 

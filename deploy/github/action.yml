@@ -10,7 +10,7 @@ inputs:
     description: Name of the predictive instance.
     required: true
   arguments:
-    description: Further arguments of foreshadow test or foreshadow copy, one on each line, without shell quoting.
+    description: Further arguments of foreshadow test or foreshadow copy, one --flag=value on each line, without shell quoting.
   command:
     description: Shell command of a migration tool to test.
   name:

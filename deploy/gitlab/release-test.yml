@@ -2,7 +2,7 @@
 # The program foreshadow must be in PATH, and the PG* variables must name the agent and the login. Further variables:
 #
 #   FORESHADOW_INSTANCE     name of the predictive instance
-#   RELEASE_TEST_ARGUMENTS  further arguments of foreshadow test, one on each line, without shell quoting
+#   RELEASE_TEST_ARGUMENTS  further arguments of foreshadow test, one --flag=value on each line, without shell quoting
 #   RELEASE_TEST_COMMAND    shell command of a migration tool to test
 #   MERGE_REQUEST_COPY      "on" to keep a copy until the merge request is closed or the copy expires
 

@@ -99,7 +99,19 @@ func (c ConnectionFlags) Dial(ctx context.Context, instance string, onNotice pgc
 	if err != nil {
 		return nil, fmt.Errorf("connect to the agent: %w", err)
 	}
+
+	if instance == "" && !isAgent(ctx, conn) {
+		_ = conn.Close(ctx)
+		return nil, sqlerr.New(sqlerr.ObjectNotInState, "the server on port %d is not an agent", config.Port).
+			WithHint("Give the agent's port, which is %s by default, and the name of a source database.", defaultPort)
+	}
 	return conn, nil
+}
+
+// isAgent reports whether a server accepts the agent's syntax. A primary's syntax error would be blamed on the migration.
+func isAgent(ctx context.Context, conn *pgx.Conn) bool {
+	_, err := conn.PgConn().Prepare(ctx, "", "SHOW REQUEST 1", nil)
+	return sqlerr.Code(terminal.ServerError(err)) != sqlerr.SyntaxError
 }
 
 // startupWait is how long a client waits for an agent that cannot accept sessions yet. It is within statusTimeout.

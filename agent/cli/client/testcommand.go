@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/alecthomas/kong"
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/cli/help"
@@ -54,7 +55,10 @@ func (c testCommand) endsWithDSN() bool {
 }
 
 // Validate is called by kong after parsing.
-func (c testCommand) Validate() error {
+func (c testCommand) Validate(parsed *kong.Context) error {
+	if countFlag(parsed, "migration") > 1 { // kong keeps the last value, so the verdict would ignore the others
+		return errors.New("give --migration once; for several files, name their directory")
+	}
 	if c.hasChangeFlag() == (len(c.program) > 0) && !c.endsWithDSN() {
 		return errors.New("give one of --migration, --upgrade, --set, --fix, or a command after --")
 	}
@@ -62,6 +66,15 @@ func (c testCommand) Validate() error {
 		return errors.New("--after, --pending and --single-transaction need --migration")
 	}
 	return nil
+}
+
+func countFlag(parsed *kong.Context, name string) (count int) {
+	for _, element := range parsed.Path {
+		if element.Flag != nil && element.Flag.Name == name {
+			count++
+		}
+	}
+	return count
 }
 
 // releaseReport is the command's output. Times are in milliseconds.
@@ -144,6 +157,9 @@ func (c testCommand) Run(ctx context.Context, t terminal.Streams) error {
 
 // reportError prints an error and converts it to a report, because CI systems expect a report in any case.
 func (c testCommand) reportError(t terminal.Streams, err error) *releaseReport {
+	if errors.Is(err, context.Canceled) {
+		err = errors.New("the test was interrupted")
+	}
 	terminal.PrintError(err, t.Err)
 	r := &releaseReport{Instance: c.Instance, Verdict: verdictUnknown, Reason: err.Error()}
 	if sqlerr.Code(err) == sqlerr.SyntaxError {

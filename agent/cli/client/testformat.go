@@ -7,6 +7,7 @@ import (
 	"encoding/xml"
 	"io"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"text/template"
@@ -38,6 +39,9 @@ func (r *releaseReport) save(file, format string) error {
 
 	var text bytes.Buffer
 	if err := r.print(&text, format); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return err
 	}
 	return os.WriteFile(file, text.Bytes(), 0o644)

@@ -58,16 +58,19 @@ func (c testCommand) awaitInstance(ctx context.Context, t terminal.Streams, dead
 		return 0, err
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	const readySQL = `SELECT coalesce(max(request_id), 0) FROM foreshadow.instances WHERE name = $1 AND state = 'ready'`
+	const readySQL = `SELECT coalesce(max(request_id) FILTER (WHERE state = 'ready'), 0),
+		coalesce('its state is ' || min(state), 'it does not exist; check its name, and whether it has expired')
+		FROM foreshadow.instances WHERE name = $1`
+	var reason string
 	for first := true; ; first = false {
-		if err := conn.QueryRow(ctx, readySQL, c.Instance).Scan(&request); err != nil || time.Now().After(deadline) {
+		if err := conn.QueryRow(ctx, readySQL, c.Instance).Scan(&request, &reason); err != nil || time.Now().After(deadline) {
 			return request, err
 		}
 		if request != 0 {
 			return request, c.awaitUpdate(ctx, t, conn, deadline)
 		}
 		if first {
-			fmt.Fprintf(t.Err, "foreshadow: waiting for predictive instance %q\n", c.Instance)
+			fmt.Fprintf(t.Err, "foreshadow: waiting for predictive instance %q: %s\n", c.Instance, reason)
 		}
 		if !pace.Sleep(ctx, 2*time.Second) {
 			return 0, ctx.Err()

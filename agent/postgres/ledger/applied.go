@@ -54,6 +54,16 @@ func (entries Entries) Has(file string) bool {
 	})
 }
 
+// Confuses reports whether two files of a directory have one version, which the ledger lists without a name.
+func (entries Entries) Confuses(first, second string) bool {
+	name := path.Base(first)
+	own := version(name)
+	if first == second || path.Dir(first) != path.Dir(second) || own == nil {
+		return false
+	}
+	return slices.Equal(own, version(path.Base(second))) && entries.Has(leadingVersion.FindString(name))
+}
+
 // Count returns how often a Liquibase changeset's author:id is listed. Each file can have a changeset of that name.
 func (entries Entries) Count(id string) (count int) {
 	for _, e := range entries {

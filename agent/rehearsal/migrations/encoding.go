@@ -9,8 +9,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// readText reads a file without its byte order mark, and converts UTF-16 to UTF-8.
-func readText(name string) (string, error) {
+// ReadText reads a file without its byte order mark, and converts UTF-16 to UTF-8.
+func ReadText(name string) (string, error) {
 	text, err := os.ReadFile(name)
 	if err != nil {
 		return "", err

@@ -96,6 +96,9 @@ func Read(path, after string, applied ...ledger.Entry) ([]File, error) {
 	if parts, err = following(path, after, parts); err != nil {
 		return nil, err
 	}
+	if err := checkVersions(parts, applied); err != nil {
+		return nil, err
+	}
 
 	has := func(name string) bool { return ledger.Entries(applied).Has(filepath.ToSlash(name)) }
 	found := len(parts) > 0
@@ -125,6 +128,19 @@ func Read(path, after string, applied ...ledger.Entry) ([]File, error) {
 	return parts, nil
 }
 
+// checkVersions refuses a migration that would count as applied only because another one has its version.
+func checkVersions(sorted []File, applied ledger.Entries) error {
+	for i := 1; i < len(sorted); i++ {
+		first := filepath.ToSlash(sorted[i-1].Path)
+		second := filepath.ToSlash(sorted[i].Path)
+		if applied.Confuses(first, second) {
+			return sqlerr.New(sqlerr.InvalidParameterValue, "%s and %s have the same version", first, second).
+				WithHint("Renumber the new migration. If both are applied, skip them with --after.")
+		}
+	}
+	return nil
+}
+
 // listMigrations reads the .sql files of a directory in version order, skipping down migrations. It also lists the
 // non-SQL migrations.
 func listMigrations(path string) (files []File, programs []string, err error) {
@@ -142,7 +158,7 @@ func listMigrations(path string) (files []File, programs []string, err error) {
 		if toSQL[strings.ToLower(filepath.Ext(name))] != "" {
 			return notSQL(name)
 		}
-		text, err := readText(name)
+		text, err := ReadText(name)
 		files = append(files, File{Path: name, Text: text})
 		return err
 	})

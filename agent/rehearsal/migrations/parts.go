@@ -133,7 +133,7 @@ var (
 // WithoutTransaction returns a migration's text, with COMMIT appended if the migration requests no transaction. The
 // COMMIT has no effect, except that a script with transaction control is not wrapped in a transaction.
 func WithoutTransaction(f File) string {
-	settings, _ := readText(f.Path + ".conf") // usually absent
+	settings, _ := ReadText(f.Path + ".conf") // usually absent
 	if noTransaction.MatchString(f.Text) || flywayNoTransaction.MatchString(settings) {
 		return f.Text + "\n;\nCOMMIT"
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/postgres/ledger"
+	"foreshadow/sql/sqlerr"
 )
 
 func TestChangesetsThatLiquibaseWouldRunArePending(t *testing.T) {
@@ -28,5 +29,22 @@ func TestChangesetsThatLiquibaseWouldRunArePending(t *testing.T) {
 	}
 	if want := []string{"1.sql ann:view", "2.sql ann:1"}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("pending changesets = %q (%v), want %q", got, err, want)
+	}
+}
+
+func TestMigrationWithAnAppliedVersionIsNotSkipped(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for _, name := range []string{"5_applied.sql", "5_new.sql"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte("SELECT 1"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if _, err := Read(dir, "", ledger.Entry{Key: "5"}); sqlerr.Code(err) != sqlerr.InvalidParameterValue {
+		t.Errorf("with a ledger of versions: got %v, want a refusal", err)
+	}
+	if files, err := Read(dir, "", ledger.Entry{Key: "5_applied.sql"}); err != nil || len(files) != 1 {
+		t.Errorf("with a ledger of names: got %v, %v, want the new migration", files, err)
 	}
 }

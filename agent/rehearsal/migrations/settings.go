@@ -21,7 +21,7 @@ func toolSettings(path string, names ...string) map[string]string {
 	out := map[string]string{}
 	for _, dir := range []string{filepath.Dir(filepath.Dir(path)), filepath.Dir(path), path, "."} {
 		for _, name := range names {
-			text, _ := readText(filepath.Join(dir, name)) // most directories have none
+			text, _ := ReadText(filepath.Join(dir, name)) // most directories have none
 			part := ""
 			for _, line := range strings.Split(text, "\n") {
 				if m := settingPart.FindStringSubmatch(line); m != nil {
@@ -52,7 +52,7 @@ func includedOrder(path string, files []File) ([]File, error) {
 		if err != nil || d.IsDir() || !changelog.MatchString(name) {
 			return err
 		}
-		text, err := readText(name)
+		text, err := ReadText(name)
 		if strings.Contains(text, "databaseChangeLog") {
 			logs = append(logs, File{Path: name, Text: text})
 		}
