@@ -45,7 +45,9 @@ func addBloated(f *finder, tableKind string, relations []*bloated) {
 		if b.Index {
 			kind = "index_bloat"
 		}
-		if disk.Max > 0 && wasted > (disk.Max-disk.Current)/2 || b.Index && b.Rows > 0 && wasted > b.DatabaseBytes/10 {
+		crowdsDisk := disk.Max > 0 && wasted > (disk.Max-disk.Current)/2
+		isLargeIndex := b.Index && b.Rows > 0 && wasted > b.DatabaseBytes/10
+		if crowdsDisk || isLargeIndex || wasted > max(1<<30, b.DatabaseBytes/3) {
 			severity = Warning
 		}
 		f.add(tableKind, b, privateSubject(kind, b.Object, severity, b.Table))

@@ -106,3 +106,13 @@ func TestNearlyExhaustedKeyWarnsWhateverItsDate(t *testing.T) {
 		}
 	}
 }
+
+func TestNearlyFullMemoryNeedsNoDate(t *testing.T) {
+	t.Parallel()
+	for used, want := range map[float64]int{80: 0, 93: 1} {
+		list := Find(t.Context(), nil, Input{At: time.Now(), Limits: []forecast.Limit{{Kind: "memory", Current: used, Max: 100}}})
+		if len(list.Findings) != want {
+			t.Errorf("%v%% used: got %v, want %d findings", used, list.Findings, want)
+		}
+	}
+}

@@ -48,7 +48,7 @@ func checkLimits(ctx context.Context, f *finder) {
 		// With little history, the interval is so wide that an early date without a median means little.
 		case f.within(l.P10, horizon) && !l.P50.IsZero(), l.Kind != "disk" && f.within(l.P10, 14*day),
 			l.Kind == "disk" && share(l) >= 0.95, l.Basis.Model == limits.ModelPeaks, f.mayFillUnnoticed(l),
-			l.Basis.Model == ModelMeasured && f.within(l.P10, 14*day):
+			l.Basis.Model == ModelMeasured && f.within(l.P10, 14*day), l.Kind == "memory" && share(l) >= 0.9:
 			f.addLimit(ctx, l)
 		}
 	}

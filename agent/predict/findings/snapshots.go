@@ -15,6 +15,8 @@ type oldSnapshot struct {
 	Holder holder
 	Others []holder // further sessions of the same client
 	Tables []*deadRows
+
+	Waiting int // sessions that wait for the locks of these sessions
 }
 
 // deadRows is a table that consists largely of dead rows.
@@ -60,6 +62,7 @@ func checkSnapshots(ctx context.Context, f *finder) error {
 
 	forgotten := cmp.Or(f.IdleTransaction, time.Hour)
 	for _, s := range f.groupByClient(appendIdle(ctx, f, found, forgotten)) {
+		s.countWaiting(ctx, f)
 		if s.Holder.XID != "" {
 			s.report(f, "old_snapshot")
 		} else {
@@ -106,15 +109,32 @@ func (f *finder) groupByClient(all []*oldSnapshot) (groups []*oldSnapshot) {
 // Sessions returns the holder and the others.
 func (s *oldSnapshot) Sessions() []holder { return append([]holder{s.Holder}, s.Others...) }
 
+// countWaiting examines at most 20 sessions, because pg_blocking_pids briefly locks the lock manager.
+func (s *oldSnapshot) countWaiting(ctx context.Context, f *finder) {
+	const sql = `SELECT count(*) FROM (SELECT pid FROM pg_stat_activity WHERE wait_event_type = 'Lock'
+		ORDER BY query_start LIMIT 20) waiting WHERE pg_blocking_pids(pid)::text[] && $1::text[]`
+	if s.Holder.IsSession() {
+		f.list.Record("blocked sessions", f.db.QueryRow(ctx, sql, s.processNames()).Scan(&s.Waiting))
+	}
+}
+
+func (s *oldSnapshot) processNames() (names []string) {
+	for _, h := range s.Sessions() {
+		names = append(names, h.Name)
+	}
+	return names
+}
+
 func (s *oldSnapshot) report(f *finder, kind string) {
 	for _, t := range s.Tables {
 		f.held[t.Object] = true
 	}
 	about := privateSubject(kind, s.Holder.Name, Warning, 0)
 	if len(s.Others) > 0 {
-		for _, h := range s.Sessions() {
-			about.processes = append(about.processes, h.Name)
-		}
+		about.processes = s.processNames()
+	}
+	if s.Waiting > 0 && !s.Holder.Active {
+		about.severity = Critical
 	}
 	f.add(kind, s, about)
 }

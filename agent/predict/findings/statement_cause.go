@@ -110,6 +110,7 @@ const (
 	oldCounters       cause = "old_counters"
 	stuckRows         cause = "stuck_rows"
 	manyRows          cause = "many_rows"
+	littleReading     cause = "little_reading"
 	unknownCause      cause = "unknown_cause"
 )
 
@@ -118,6 +119,8 @@ func likelyCause(s *busyStatement, t usedTable) cause {
 	isLookup := len(s.parsed.Relations) == 1 && t.Rows < t.Distinct*t.Pages/10 &&
 		!slices.ContainsFunc(s.parsed.Parameters, func(p statement.Parameter) bool { return p.Place == statement.Range })
 	switch {
+	case s.isSlowWithoutReading():
+		return littleReading
 	case t.Pages <= 0 || s.Blocks < manyBlocks, !scans && len(s.parsed.Joins) > 0 && s.Blocks > t.Pages:
 		return unknownCause
 	case !scans && !s.parsed.Aggregate && s.Blocks >= manyBlocksPerRow*s.Rows:

@@ -31,7 +31,13 @@ func (s *busyStatement) load() float64 { return s.Rate * s.Seconds }
 func (s *busyStatement) isHeavy() bool {
 	isQuery := s.parsed.Kind == statement.Read || s.parsed.Kind == statement.Write
 	isFrequent := s.Calls >= 20 && s.Rate*day.Seconds() > batchCalls
-	return isQuery && isFrequent && s.Blocks >= manyBlocks && (s.TimeShare >= 0.1 || s.load() >= 0.1)
+	isCostly := s.Blocks >= manyBlocks || s.isSlowWithoutReading()
+	return isQuery && isFrequent && isCostly && (s.TimeShare >= 0.1 || s.load() >= 0.1)
+}
+
+// isSlowWithoutReading ignores statements without a table, such as pg_sleep and pg_advisory_lock, which wait on purpose.
+func (s *busyStatement) isSlowWithoutReading() bool {
+	return s.Seconds >= 1 && s.Blocks < manyBlocks && len(s.parsed.Relations) > 0
 }
 
 // Peak returns the duration of a slow call.
@@ -114,7 +120,7 @@ func (c *costlyStatement) judgeTimeout(f *finder) bool {
 func (c *costlyStatement) judgeWork(f *finder) {
 	s, t := c.Statement, c.Table
 	isWasteful := s.Blocks >= manyBlocksPerRow*s.Rows || t.isScannedBy(s) && s.Rows <= t.Rows/100
-	if !isWasteful && !s.hasDoubled() && !f.within(c.growth(f, 2).P50, 90*day) {
+	if !isWasteful && c.Cause != littleReading && !s.hasDoubled() && !f.within(c.growth(f, 2).P50, 90*day) {
 		return
 	}
 	if c.Cause == oldCounters && t.hasProposedIndex() {
@@ -129,7 +135,7 @@ func (c *costlyStatement) judgeWork(f *finder) {
 	reached := c.growth(f, factor)
 	about := privateSubject(string(statement.GrowingWork), c.object(), Info, 0)
 	getsSlow := s.Seconds >= 1 && f.within(reached.P50, horizon) || s.Seconds >= 0.1 && s.hasDoubled()
-	if c.Cause != oldCounters && (s.load() >= 0.01 || getsSlow) {
+	if c.Cause != oldCounters && (s.load() >= 0.01 || getsSlow || c.Cause == littleReading) {
 		about.severity = Warning
 	}
 	f.dateAs(&about, reached)

@@ -79,6 +79,15 @@ func serverOutages() []outage {
 			d.passDays(t, 40)
 		},
 	}, {
+		name: "idle transaction blocks a session", cheap: true,
+		healthy: func(t *testing.T, d *database) { d.session(t, "BEGIN; SELECT pg_advisory_xact_lock(1)") },
+		broken: func(t *testing.T, d *database) {
+			d.IdleTransaction = time.Microsecond
+			d.startClient(t, "psql", "-Xc", "SELECT pg_advisory_lock(1)")
+			d.await(t, "SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'")
+		},
+		want: "critical idle_transaction .* already waiting",
+	}, {
 		name: "idle transactions leak", cheap: true,
 		healthy: func(t *testing.T, d *database) {
 			d.psql(t, "CREATE TABLE t ()")

@@ -94,6 +94,10 @@ func statementOutages() []outage {
 		broken: dailyPages(1500),
 		want:   "growing_statement public.visits:.* rows 1,500. On .* rows 400", repair: dailyPages(400),
 	}, {
+		name: "slow statement reads little", healthy: run(visits + calls(20, "SELECT pg_sleep(1)")),
+		broken: run(calls(20, "SELECT pg_sleep(1) FROM visits WHERE id = 1")),
+		want:   "warning growing_statement public.visits:.* slow function", repair: run(calls(20, poll)),
+	}, {
 		name: "nightly job approaches its timeout", healthy: run(visits + nightly(8)), broken: run(nightly(1.03)),
 		want: "critical statement_timeout public.visits:.* reaches it", repair: run(nightly(30)),
 		fails: raises("57014", "app", "SELECT pg_sleep(1.1 * max(max_exec_time) / 1000) FROM pg_stat_statements WHERE calls = 3"),

@@ -54,6 +54,11 @@ func vacuumOutages() []outage {
 		healthy: run(wide + "CREATE INDEX sparse ON t (lower(s)); ANALYZE t"),
 		broken:  run(thin), want: "warning index_bloat public.sparse",
 	}, {
+		name: "bloat of an index with few values", // a numeric column is never deduplicated
+		healthy: run(`CREATE TABLE t AS SELECT repeat('x', 50) AS state, repeat('1', 80)::numeric FROM generate_series(1, 600000);
+			CREATE INDEX ON t (repeat); CREATE INDEX states ON t (state) WITH (deduplicate_items = off); ANALYZE t`),
+		broken: run("ALTER INDEX states RESET (deduplicate_items)"), want: "warning index_bloat public.states",
+	}, {
 		name: "table bloat", healthy: run(wide + "UPDATE t SET i = i; VACUUM ANALYZE t"), // a nightly batch
 		broken: run(thin), want: "table_bloat public.t",
 	}, {

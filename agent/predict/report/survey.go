@@ -204,17 +204,33 @@ func (s *survey) extrapolate(t *table) bool {
 		}
 		s.set(one, values...)
 	}
-	gain := min(max(0, inserted-deleted), t.rows) // TRUNCATE counts no deletions
+
+	remaining := min(max(0, inserted-deleted), t.rows) // TRUNCATE counts no deletions
+	gain := remaining
 	if s.hasOnlyRecentRows(t) && deleted >= inserted/2 {
 		gain = 0
 	}
 	line(series.VolumeRows.Series(t.label()), t.rows, gain)
 	for _, c := range t.columns {
 		if key := series.KeyLast.Series(t.label() + "." + c.Name); s.value(key.ID) > 0 {
-			line(key, s.value(key.ID), inserted)
+			line(key, s.value(key.ID), max(inserted, remaining*t.keysPerRow(c.Name)))
 		}
 	}
 	return true
+}
+
+// keysPerRow returns the usual distance between the larger half of a key's values. Upserts and failed inserts raise it
+// above 1, whereas a single move of the sequence does not.
+func (t *table) keysPerRow(column string) float64 {
+	quantiles := t.quantiles[column]
+	var gaps []float64
+	for i := len(quantiles)/2 + 1; i < len(quantiles); i++ {
+		gaps = append(gaps, quantiles[i]-quantiles[i-1])
+	}
+	if len(gaps) == 0 || t.rows < float64(len(quantiles)) {
+		return 1
+	}
+	return forecast.Median(gaps) * float64(len(quantiles)-1) / t.rows
 }
 
 // hasOnlyRecentRows reports whether all sampled times lie in the second half of the statistics' period, as after a purge.

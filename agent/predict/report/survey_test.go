@@ -24,3 +24,16 @@ func TestPurgedTableIsNotExtrapolatedAsGrowing(t *testing.T) {
 		}
 	}
 }
+
+func TestSkippedKeysCountButAMovedSequenceDoesNot(t *testing.T) {
+	t.Parallel()
+	for want, quantiles := range map[float64][]float64{
+		1:  {0, 100, 200, 300, 400, 2e9, 2e9 + 100},
+		50: {0, 5000, 10000, 15000, 20000, 25000, 30000},
+	} {
+		events := &table{rows: 600, quantiles: map[string][]float64{"id": quantiles}}
+		if got := events.keysPerRow("id"); got != want {
+			t.Errorf("keys per row for %v = %v, want %v", quantiles, got, want)
+		}
+	}
+}
