@@ -33,7 +33,8 @@ func TestChangedPublicationIsRepairedAndGapRecorded(t *testing.T) {
 		{"a schema in the place of the tables", 15, []string{"ALTER PUBLICATION foreshadow SET TABLES IN SCHEMA public", update}, false},
 		{"generated columns published", 18, []string{"ALTER TABLE acc ADD twice int GENERATED ALWAYS AS (v * 2) STORED",
 			"ALTER PUBLICATION foreshadow SET (publish_generated_columns = stored)", update}, false},
-		{"dropped", 14, []string{"DROP PUBLICATION foreshadow", update}, true},
+		// Between two transactions, the agent could create the publication again before any change is missed.
+		{"dropped", 14, []string{"DO $$ BEGIN DROP PUBLICATION foreshadow; " + update + "; END $$"}, true},
 	} {
 		for _, stopped := range []bool{false, true} {
 			name := c.name + map[bool]string{true: ", agent stopped", false: ", agent running"}[stopped]
