@@ -39,12 +39,16 @@ func (m *machine) policyOf(kind Kind, changed map[string]string) *Propose {
 		Args: envelopeArgs(m.s.Clock(), changed), Nonce: strings.Repeat("0", 32)}
 }
 
+// policyRun returns a proposal for an instance that the policy of policyOf may approve.
+func policyRun(instance string) *Propose {
+	return &Propose{By: "alice", Kind: CreateInstance, Statement: doBuild, Plan: builtPlan(nil),
+		Target: Target{Agent: "a", SystemID: "7", Source: "shop", Name: instance}, Nonce: strings.Repeat("0", 32)}
+}
+
 // fires proposes what the policy does, and tries to approve it by a request for the policy.
 func (m *machine) fires(policy uint64) (id uint64, refusal *Refusal) {
 	m.t.Helper()
-	id = m.must(&Propose{By: "alice", Kind: CreateInstance, Statement: doBuild, Plan: builtPlan(nil),
-		Target: Target{Agent: "a", SystemID: "7", Source: "shop", Name: fmt.Sprint("x", m.index)},
-		Nonce:  strings.Repeat("0", 32)}).Request
+	id = m.must(policyRun(fmt.Sprint("x", m.index))).Request
 	r := m.in(id, Pending)
 	return id, m.do(&ApproveByPolicy{Agent: "a", ID: id, Hash: r.Hash, Policy: policy}).Refusal
 }
@@ -232,8 +236,21 @@ func TestPolicyRunsIgnoreProposersRequestLimit(t *testing.T) {
 		if _, refusal := m.fires(policy); refusal != nil {
 			t.Errorf("the policy's run was refused: %v", refusal)
 		}
-		again := &Propose{By: "alice", Kind: CreateInstance, Statement: doBuild, Plan: builtPlan(nil),
-			Target: Target{Agent: "a", SystemID: "7", Source: "shop", Name: "y"}, Nonce: strings.Repeat("0", 32)}
-		m.refused(m.do(again).Refusal, "10 open requests")
+		m.refused(m.do(policyRun("y")).Refusal, "10 open requests")
+	}
+}
+
+func TestOnlyOnePendingRunExceedsProposersRequestLimit(t *testing.T) {
+	t.Parallel()
+	for _, limited := range []bool{false, true} {
+		m := newMachine(t)
+		m.s.d.Limited = limited
+		m.allowed(m.policyOf(CreatePolicy, nil))
+		for n := range maxPerProposer {
+			m.must(proposal("alice", n+1))
+		}
+
+		m.must(policyRun("x"))
+		m.refused(m.do(policyRun("y")).Refusal, "11 open requests")
 	}
 }
