@@ -374,9 +374,10 @@ func scheduled(t *testing.T, d *database) {
 
 // undoDrop checks that the statement in a fix's comment restores the dropped index, also on a partitioned table.
 func undoDrop(t *testing.T, d *database) {
-	d.psql(t, `CREATE TABLE t (n int) PARTITION BY LIST (n); CREATE TABLE rest PARTITION OF t DEFAULT; CREATE TABLE u (n int);
-		INSERT INTO t SELECT generate_series(1, 10000); INSERT INTO u TABLE t; CREATE INDEX ON t (n);
-		CREATE INDEX again ON t (n); CREATE UNIQUE INDEX ON u (n); CREATE UNIQUE INDEX "Twice" ON u (n)`)
+	// The constraints decide which index is kept. The number of scans would depend on when the statistics are flushed.
+	d.psql(t, `CREATE TABLE t (n int UNIQUE) PARTITION BY LIST (n); CREATE TABLE rest PARTITION OF t DEFAULT;
+		CREATE TABLE u (n int UNIQUE); INSERT INTO t SELECT generate_series(1, 10000); INSERT INTO u TABLE t;
+		CREATE INDEX again ON t (n); CREATE UNIQUE INDEX "Twice" ON u (n)`)
 	want := []string{"duplicate_index public.Twice", "duplicate_index public.again"}
 	for _, f := range d.expect(t, want...).Findings {
 		undo, drop, _ := strings.Cut(strings.TrimPrefix(f.Fix, "-- To undo: "), "\n")
