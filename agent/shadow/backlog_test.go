@@ -34,7 +34,7 @@ func TestCopyAppliesBacklogAndKeepsReplacedRows(t *testing.T) {
 	part, err := l.Part()
 	mustSucceed(t, err, part.Row(row("2", "new", "0")), part.Row(row("3", "new", "0")), part.w.Flush())
 	insert(40, "5")
-	mustSucceed(t, d.file.finalCheckpoint(), part.Commit(change.Extent{}), d.Expire(t.Context(), stamp(9000)),
+	mustSucceed(t, execLocked(d, "CHECKPOINT"), part.Commit(change.Extent{}), d.Expire(t.Context(), stamp(9000)),
 		d.Checkpoint(t.Context()), l.Export(t.Context()), l.Commit())
 
 	check := func() {
