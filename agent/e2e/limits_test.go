@@ -180,6 +180,7 @@ func TestLimits(t *testing.T) {
 	}
 
 	t.Run("timeout of a script", l.obeysTimeout)
+	t.Run("relations are counted before the analysis", l.countsRelationsEarly)
 	l.mirrorIsLimited(t)
 	for _, c := range constructs(r, 20) {
 		sizes := statementSizes(t, r)
@@ -201,6 +202,16 @@ func (l *limited) obeysTimeout(t *testing.T) {
 	_, err := firstRows(t.Context(), l.agent, "EXPLAIN RISK 'ALTER TABLE t ADD c int; SELECT pg_sleep(60)'")
 	if sqlState(err) != "57014" {
 		t.Errorf("EXPLAIN RISK: error = %v, want SQLSTATE 57014", err)
+	}
+}
+
+// countsRelationsEarly selects a missing column, which only the analysis of the statement detects.
+func (l *limited) countsRelationsEarly(t *testing.T) {
+	for relations, want := range map[int]string{200: "42703", 201: "54001"} {
+		_, err := firstRows(t.Context(), l.agent, "SELECT absent FROM t"+strings.Repeat(" UNION TABLE t", relations-1))
+		if sqlState(err) != want {
+			t.Errorf("%d relations: error = %v, want SQLSTATE %s", relations, err, want)
+		}
 	}
 }
 

@@ -33,6 +33,10 @@ type routing struct {
 
 func refuse(err error) routing { return routing{refused, sqlerr.From(err).Message, err} }
 
+// maxRelations limits the input of DuckDB's join planner. It applies before the mirror analyzes a statement, which can
+// exhaust the mirror's memory for a thousand joins.
+const maxRelations = 200
+
 // route decides where a PostgreSQL statement runs. While the result is undecided, the caller resolves more of m and
 // calls route again.
 func route(p *parsed, m *resolution) routing {
@@ -73,6 +77,9 @@ func route(p *parsed, m *resolution) routing {
 		return routing{to: nested, why: "it holds a query over captured tables"}
 	}
 
+	if len(q.Relations()) > maxRelations {
+		return refuse(errTooManyRelations)
+	}
 	for _, n := range q.Relations() {
 		if err := usable(m.relations[n.Key()]); err != nil {
 			return refuse(err)
@@ -148,6 +155,8 @@ var (
 	errServerFile = sqlerr.New(sqlerr.InsufficientPrivilege,
 		"permission denied to COPY to a file or a program of the server").
 		WithHint("Anyone can COPY to stdout. psql's \\copy command also works for anyone.")
+	errTooManyRelations = sqlerr.New(sqlerr.StatementTooComplex, "the statement names more than %d relations", maxRelations).
+				WithHint("Store a part of the query in a temporary table.")
 	errMisplaced = sqlerr.New(sqlerr.FeatureNotSupported, "FOR SYSTEM_TIME needs a captured table").
 			WithHint("Write it after the name of a table in FROM.").
 			WithDetail("A WITH query, a subquery, a function and the table of a COPY have no history.")

@@ -1,7 +1,6 @@
 package rewrite
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -139,9 +138,6 @@ type Plan struct {
 	Narrow bool
 }
 
-// maxRelations limits the input of DuckDB's join planner.
-const maxRelations = 200
-
 // FirstUserOID is the first OID that PostgreSQL assigns to user objects.
 const FirstUserOID = 16384
 
@@ -156,9 +152,6 @@ func (q *Query) Translate(in Input) (plan *Plan, err error) {
 		}
 	}()
 
-	if len(q.names) > maxRelations {
-		raise(sqlerr.StatementTooComplex, fmt.Sprintf("the statement names more than %d relations", maxRelations))
-	}
 	refuseIf(q.inlined, -1, "functions that read tables are not supported by the shadow")
 	asked := &constants{list: slices.Clone(in.Constants), places: map[string]int{}, values: in.Values, printed: q.printed}
 	for i, c := range in.Constants {
