@@ -244,6 +244,7 @@ func FuzzTranslate(f *testing.F) {
 		"select (select), row(1), array[1], t.* from orders t join customers using (id) limit null", "select case when 1 then end from orders", "values (1,2),(3)"} {
 		f.Add(s)
 	}
+	f.Add("with recursive a as (select 1 union all select from a) table a")
 
 	f.Fuzz(func(t *testing.T, s string) {
 		q, err := Parse(s, nil)

@@ -199,6 +199,7 @@ func (t *translator) recursive(s *scope, n *pg.SelectStmt, e *pg.CommonTableExpr
 	inner := newScope(s)
 	inner.ctes[e.Ctename] = cteTable(left, e, name)
 	right := t.query(n.Rarg, inner)
+	unsupportedIf(len(left.cols) != len(right.cols), e.Location, "this form of recursive query")
 	rel := t.finish(t.branch(left, left.cols)+setOperator(n)+t.branch(right, left.cols), left.cols)
 	rel.shape.stacked = max(left.shape.stacked, right.shape.stacked)
 	return rel
