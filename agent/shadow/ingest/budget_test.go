@@ -51,7 +51,7 @@ func held(t *testing.T, budget int64) (pg *pgtest.Server, a *agent, dir string, 
 	release = sync.OnceFunc(func() { close(g.open) })
 	a = launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: dir}, Options{Budget: budget, Copies: 1, Part: smallParts, Log: slog.New(g)})
 	t.Cleanup(release) // before the agent is stopped
-	pacetest.Eventually(t, "the copy has begun", func() bool { return a.in.Status().State == Copying })
+	pacetest.Eventually(t, "the copy has reached the gate", g.reached.Load)
 	return pg, a, dir, release
 }
 
