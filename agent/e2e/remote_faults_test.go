@@ -3,10 +3,13 @@
 package e2e
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -16,10 +19,18 @@ import (
 	"foreshadow/cluster/pace/pacetest"
 )
 
-var (
-	remoteSwitches = flag.Int("remote-switches", 4, "how many switchovers TestRemoteFaultsDuringSwitchoverLoseNoWrite makes, every second one with a fault")
-	remoteSeed     = flag.Uint64("remote-seed", 1, "seed of the faults of TestRemoteFaultsDuringSwitchoverLoseNoWrite")
-)
+var remoteSeed = flag.Uint64("remote-seed", 1, "seed of the faults of TestRemoteFaultsDuringSwitchoverLoseNoWrite")
+
+// remoteSwitches returns the number of switchovers. It is not a flag, which the suite's other packages would reject.
+func remoteSwitches(t *testing.T) int {
+	t.Helper()
+	text := cmp.Or(os.Getenv("REMOTE_SWITCHES"), "4")
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 1 {
+		t.Fatalf("REMOTE_SWITCHES = %q, want a positive number", text)
+	}
+	return n
+}
 
 // remoteSteps are the steps that the two agents log.
 var remoteSteps = []string{"begin", "checkpoint", "clients", "stop", "confirm", "address", "fence", "decide", "promote",
@@ -35,7 +46,7 @@ func TestRemoteFaultsDuringSwitchoverLoseNoWrite(t *testing.T) {
 	app, random := startApplication(t, from, to), rand.New(rand.NewPCG(*remoteSeed, 0))
 	steps, kinds := random.Perm(len(remoteSteps)), random.Perm(4)
 	var all, plain []time.Duration
-	for i := range *remoteSwitches {
+	for i := range remoteSwitches(t) {
 		what, heal := "no fault", func() {}
 		if i%2 == 1 {
 			step, kind := remoteSteps[steps[i/2%len(steps)]], kinds[i/2%4]
