@@ -61,6 +61,39 @@ func TestMaskingRemovesPlantedValuesAndKeepsJoins(t *testing.T) {
 	checkJoins(t, d, "guarded")
 }
 
+// The history is sealed only every few seconds, and the views must not depend on that.
+func TestMaskingSuggestionsIncludeNewTablesAndColumns(t *testing.T) {
+	t.Parallel()
+	d := startDev(t, "", "--init", "testdata/masking.setup.sql")
+	primary := d.onPrimary(t)
+	eventually(t, "the first segment is sealed", func() bool {
+		return d.value(t, "alice", "shop", "SELECT sealed_lsn::text <> '0/0' FROM foreshadow.capture_status") == "t"
+	})
+
+	for _, deployment := range []struct{ table, sql string }{
+		{"orders", "ALTER TABLE orders ADD contact text; UPDATE orders SET contact = 'buyer@example.org'"},
+		{"leads", `CREATE TABLE leads (id int PRIMARY KEY, contact text);
+			INSERT INTO leads VALUES (1, 'lead@example.org');
+			GRANT SELECT ON leads TO analyst;
+			CREATE MATERIALIZED VIEW unpopulated AS TABLE leads WITH NO DATA`},
+	} {
+		if _, err := primary.Exec(t.Context(), deployment.sql); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "the deployment is captured", func() bool {
+			out, err := d.psql(t, "analyst", "shop", "-c", "SELECT max(contact) FROM "+deployment.table)
+			return err == nil && strings.Contains(out, "@example.org")
+		})
+
+		want := "MASK COLUMN public." + deployment.table + ".contact USING email"
+		for _, view := range []string{"masking_suggestions", "masking_proposal"} {
+			if got := d.value(t, "alice", "shop", "SELECT rule FROM foreshadow."+view); !strings.Contains(got, want) {
+				t.Errorf("%s lacks %q:\n%s", view, want, got)
+			}
+		}
+	}
+}
+
 // decide proposes a statement, approves it by both accounts, and waits until it is executed.
 func (d *dev) decide(t testing.TB, statement string) {
 	t.Helper()

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"foreshadow/agent/shadow/change"
-	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -26,8 +25,8 @@ type Proposal struct {
 // Propose returns rules with which an application should work on a strictly masked instance: a method for each column
 // that looks personal, keep for application codes, and null or keep where the schema does not allow masking. Together
 // with the current rules they form a valid plan, unless a proposal is Undecided.
-func Propose(ctx context.Context, schema Schema, rules []Rule, store Store, relations []change.Relation,
-	asOf history.LSN) ([]Proposal, error) {
+func Propose(ctx context.Context, schema Schema, rules []Rule, store Store,
+	relations []change.Relation) ([]Proposal, error) {
 	schema.ByDefault = false
 	plan, err := Make(schema, rules, Options{})
 	if err != nil {
@@ -35,7 +34,7 @@ func Propose(ctx context.Context, schema Schema, rules []Rule, store Store, rela
 	}
 
 	strict, proposed := decided(schema, rules, Strict), map[columnKey]Proposal{}
-	err = plan.sample(ctx, store, relations, asOf, func(t Table, name string, values columnSample) {
+	err = plan.sample(ctx, store, relations, func(t Table, name string, values columnSample) {
 		c := strict.cells[columnKey{t.Relation, name}]
 		if c.decision != nil && c.decision.method == Keep {
 			return

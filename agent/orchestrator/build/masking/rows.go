@@ -14,7 +14,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// Store returns a table's rows at an LSN, as seed.Store does.
+// Store returns a table's rows at an LSN, as seed.Store does; 0 means now.
 type Store interface {
 	Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.Rows, error)
 }

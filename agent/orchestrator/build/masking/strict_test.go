@@ -138,7 +138,7 @@ func TestProposalKeepsCodesAndMasksPersonalData(t *testing.T) {
 		"bytes": {int64(491701234567), int64(4155550123)}, "home": {"(1,2)", "(3,4)"}, "url": {"http://a", "http://b"},
 		"phone": {"+49 1", "+49 2"}, "ssn": {"1", "12"}, "language": {"en", "de"}, "login": {"admin", "ann"}}}
 	rules := rulesOf(t, "users.language USING null")
-	found, err := Propose(t.Context(), schema, rules, store, []change.Relation{{OID: users, Schema: "public", Name: "users"}}, 0)
+	found, err := Propose(t.Context(), schema, rules, store, []change.Relation{{OID: users, Schema: "public", Name: "users"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"foreshadow/agent/shadow/change"
-	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 )
 
@@ -62,9 +61,8 @@ func isCard(v []byte) bool {
 
 // Suggest inspects the first rows of each table for columns that seem personal and have no decision. The result is
 // advice for approvers. It is not part of the plan, because it depends on the rows.
-func (p Plan) Suggest(ctx context.Context, store Store, relations []change.Relation,
-	asOf history.LSN) (out []Suggestion, err error) {
-	err = p.sample(ctx, store, relations, asOf, func(t Table, name string, values columnSample) {
+func (p Plan) Suggest(ctx context.Context, store Store, relations []change.Relation) (out []Suggestion, err error) {
+	err = p.sample(ctx, store, relations, func(t Table, name string, values columnSample) {
 		if s, ok := detect(name, t.types[name], values); ok {
 			schema, table, _ := strings.Cut(t.Relation, ".")
 			s.Relation, s.Column = t.Relation, name
@@ -88,8 +86,9 @@ type columnSample struct {
 	values [][]byte
 }
 
-// sample passes a sample of each column without a decision to visit.
-func (p Plan) sample(ctx context.Context, store Store, relations []change.Relation, asOf history.LSN,
+// sample passes a sample of each column without a decision to visit. It reads the current rows, because an earlier
+// state lacks the tables and columns that a deployment has just added.
+func (p Plan) sample(ctx context.Context, store Store, relations []change.Relation,
 	visit func(t Table, column string, c columnSample)) error {
 	for _, t := range p.Tables {
 		s := tableSample{open: t.Open, columns: map[string]*columnSample{}}
@@ -98,7 +97,7 @@ func (p Plan) sample(ctx context.Context, store Store, relations []change.Relati
 			if len(t.Open) == 0 || s.full() || name != t.Relation && !slices.Contains(t.Partitions, name) {
 				continue
 			}
-			if err := s.read(ctx, store, r.OID, asOf); err != nil {
+			if err := s.read(ctx, store, r.OID); err != nil {
 				return fmt.Errorf("sample rows of %s: %w", t.Relation, err)
 			}
 		}
@@ -120,8 +119,8 @@ type tableSample struct {
 
 func (s *tableSample) full() bool { return s.rows >= sampleRows || s.bytes >= sampleBytes }
 
-func (s *tableSample) read(ctx context.Context, store Store, oid uint32, asOf history.LSN) error {
-	rows, err := store.Rows(ctx, oid, asOf)
+func (s *tableSample) read(ctx context.Context, store Store, oid uint32) error {
+	rows, err := store.Rows(ctx, oid, 0)
 	if err != nil {
 		return err
 	}

@@ -49,7 +49,7 @@ func TestSuggestFindsPersonalColumnsWithoutShowingValues(t *testing.T) {
 	}
 
 	found, err := Plan{Tables: []Table{table}}.Suggest(t.Context(), store,
-		[]change.Relation{{OID: 1, Schema: "public", Name: "t"}}, 0)
+		[]change.Relation{{OID: 1, Schema: "public", Name: "t"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func TestSuggestReadsSeveralBatches(t *testing.T) {
 	for batches, want := range map[int]string{3: "6 of 6 values", 700: "1000 of 1000 values"} {
 		store := memoryStore{times: batches, fields: []result.Field{{Name: "contact"}},
 			batch: result.Batch{Len: 1, Columns: []result.Column{{Bytes: [][]byte{[]byte("a@b.org")}}}}}
-		found, err := plan.Suggest(t.Context(), store, relations, 0)
+		found, err := plan.Suggest(t.Context(), store, relations)
 		if err != nil || len(found) != 1 || found[0].Evidence != want {
 			t.Errorf("%d batches in each partition: %+v, %v; want %s", batches, found, err, want)
 		}

@@ -284,8 +284,7 @@ func (m Masker) Suggestions(d *database.Database) engine.View {
 		if err != nil {
 			return nil, err
 		}
-		lsn, _ := d.Shadow.Sealed()
-		found, err := plan.Suggest(ctx, d.Shadow, d.Shadow.Readable(), lsn)
+		found, err := plan.Suggest(ctx, d.Shadow, d.Shadow.Readable())
 		for _, s := range found {
 			rows = append(rows, []any{s.Relation, s.Column, s.Looks, s.Evidence, s.Rule})
 		}
@@ -308,8 +307,7 @@ func (m Masker) Proposal(d *database.Database) engine.View {
 			return nil, err
 		}
 
-		lsn, _ := d.Shadow.Sealed()
-		found, err := masking.Propose(ctx, s.schema, rules, d.Shadow, d.Shadow.Readable(), lsn)
+		found, err := masking.Propose(ctx, s.schema, rules, d.Shadow, d.Shadow.Readable())
 		for _, p := range found {
 			var rule any
 			if !p.Undecided {
