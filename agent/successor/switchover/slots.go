@@ -126,6 +126,19 @@ func (w *attempt) makeCaptureSlot(ctx context.Context, slot Slot) (history.LSN, 
 // commit extracts the LSN of a commit record from a line of pg_waldump.
 var commit = regexp.MustCompile(`lsn: ([0-9A-F]+/[0-9A-F]+), .*desc: COMMIT`)
 
+// lastValidRecord extracts the LSN of the last valid record from the error with which pg_waldump ends.
+var lastValidRecord = regexp.MustCompile(`error in WAL record at ([0-9A-F]+/[0-9A-F]+):`)
+
+// stoppedAt reports whether the messages of pg_waldump show that it read all records up to the given one.
+func stoppedAt(messages string, record history.LSN) bool {
+	match := lastValidRecord.FindStringSubmatch(messages)
+	if match == nil {
+		return false
+	}
+	lsn, err := history.ParseLSN(match[1])
+	return err == nil && lsn == record
+}
+
 // lastCommit returns the start LSN of the old primary's last commit. It scans the WAL from shortly before the stop,
 // because a subscriber that seemed up to date may lack commits that were not yet flushed then.
 func (p oldPrimary) lastCommit(ctx context.Context, end postgres.ControlFile) (history.LSN, error) {
@@ -134,13 +147,14 @@ func (p oldPrimary) lastCommit(ctx context.Context, end postgres.ControlFile) (h
 		return last, nil
 	}
 
-	const header = 64 // pg_waldump needs the header of the final record
+	// pg_waldump reads until the WAL ends, which it reports as an error. Its option --end would need the end of the
+	// checkpoint record, which is unknown, because that record can be the only complete one after the mark.
 	cmd := p.Command(ctx, "pg_waldump", "--path="+p.Dir()+"/pg_wal", fmt.Sprintf("--timeline=%d", end.Timeline),
-		"--start="+p.j.Mark.String(), "--end="+(end.Checkpoint+header).String(), "--rmgr=Transaction")
+		"--start="+p.j.Mark.String(), "--rmgr=Transaction")
 	cmd.Env = append(cmd.Env, "LC_ALL=C")
 	var out, messages strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &messages
-	if err := cmd.Run(); err != nil {
+	if err := cmd.Run(); err != nil && !stoppedAt(messages.String(), end.Checkpoint) {
 		return 0, fmt.Errorf("read the end of the old primary's WAL: %w: %s", err, oneLine(messages.String()))
 	}
 
