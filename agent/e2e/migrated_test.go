@@ -115,6 +115,7 @@ func whileCopying(t *testing.T, d *dev) {
 	if out, _ := d.psql(t, "alice", "shop", "-c", "CREATE PREDICTIVE INSTANCE rows"); !strings.Contains(out, "public.notes is being copied") {
 		t.Errorf("an instance with rows: %s, want an error that public.notes is being copied", out)
 	}
+	checkMaskingNotice(t, d, true)
 
 	if _, err := writer.Exec(t.Context(), "COMMIT"); err != nil {
 		t.Fatal(err)
@@ -122,5 +123,16 @@ func whileCopying(t *testing.T, d *dev) {
 	eventually(t, "the run ends", func() bool { return outcome() != "running" })
 	if got := outcome(); got != "done" {
 		t.Errorf("outcome of the run = %s, want done", got)
+	}
+	checkMaskingNotice(t, d, false)
+}
+
+func checkMaskingNotice(t *testing.T, d *dev, want bool) {
+	t.Helper()
+	for _, view := range []string{"masking_suggestions", "masking_proposal"} {
+		out, err := d.psql(t, "alice", "shop", "-c", "TABLE foreshadow."+view)
+		if err != nil || strings.Contains(out, "were not examined") != want {
+			t.Errorf("%s: %s, %v; want a notice about tables that are being copied: %t", view, out, err, want)
+		}
 	}
 }

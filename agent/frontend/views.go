@@ -112,9 +112,13 @@ func (v Views) of(d *database.Database) map[string]engine.View {
 // omissions explains missing rows for reasons that the shadow does not know.
 func omissions(d *database.Database, relation string, login engine.Login) []*sqlerr.Error {
 	forecast := strings.HasSuffix(relation, "_forecast") || strings.HasPrefix(relation, "latest_") || relation == "findings"
+	suggestsMasks := relation == "masking_suggestions" || relation == "masking_proposal"
 	switch {
-	case (relation == "masking_suggestions" || relation == "masking_proposal") && login.Account == "":
+	case suggestsMasks && login.Account == "":
 		return []*sqlerr.Error{sqlerr.Notice("masking suggestions are shown only to members of the two accounts")}
+	case suggestsMasks && len(d.Shadow.Unsynced()) > 0:
+		return []*sqlerr.Error{sqlerr.Notice("tables that still have to be copied from the primary were not examined").
+			WithHint("See foreshadow.operations and foreshadow.capture_status.")}
 	case slices.Contains([]string{"change_log", "recent_transactions", "tables"}, relation) && d.Exclusions.Active():
 		return []*sqlerr.Error{sqlerr.Notice("the tables and columns in source.exclude are not captured").
 			WithHint("VERIFY SHADOW lists them.")}
