@@ -5,7 +5,6 @@ package pgquery
 
 import (
 	"slices"
-	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"github.com/pganalyze/pg_query_go/v6/parser"
@@ -13,9 +12,6 @@ import (
 
 	"foreshadow/sql/quote"
 )
-
-// maxMessages bounds the depth of a tree for the deparser. A level of an expression is two protobuf messages.
-const maxMessages = 2*MaxDepth + 100
 
 // Parse returns the syntax trees of the statements in a text. A syntax error is a *parser.Error.
 func Parse(sql string) (*pg.ParseResult, error) {
@@ -69,27 +65,6 @@ func Normalize(sql string) (string, error) {
 		return "", err
 	}
 	return pg.Normalize(sql)
-}
-
-// Deparse prints a tree. The tree may be deeper than any text that was parsed, because views are expanded in it.
-func Deparse(tree *pg.ParseResult) (string, error) {
-	encoded, err := proto.Marshal(tree)
-	if err != nil {
-		return "", err
-	}
-	bounded := proto.UnmarshalOptions{RecursionLimit: maxMessages}
-	if len(encoded) > 2*maxMessages && bounded.Unmarshal(encoded, &pg.ParseResult{}) != nil {
-		return "", errTooDeep
-	}
-	return parser.DeparseFromProtobuf(encoded)
-}
-
-// DeparseExpression prints an expression.
-func DeparseExpression(n *pg.Node) (string, error) {
-	tree, _ := Parse("SELECT NULL") // cannot fail
-	tree.Stmts[0].Stmt.GetSelectStmt().TargetList[0].GetResTarget().Val = n
-	text, err := Deparse(tree)
-	return strings.TrimPrefix(text, "SELECT "), err
 }
 
 // Ident quotes an identifier only if PostgreSQL requires it.

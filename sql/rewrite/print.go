@@ -15,8 +15,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// SQL printed for the mirror is parsed again and compared with the original tree, because pg_query's deparser drops
-// parentheses.
+// SQL printed for the mirror is parsed again and compared with the original tree, because pg_query's deparser does not
+// print every tree faithfully.
 
 // printed deparses a statement and checks that the text parses to the same tree. It clears the tree's locations.
 func printed(stmt *pg.Node) (string, error) {
@@ -61,7 +61,7 @@ func parameter(n *pg.Node) string {
 func deparseVerified(stmt *pg.Node) (string, error) {
 	unlocated := func(int32) int32 { return 0 }
 	relocate(stmt, unlocated)
-	text, err := deparseWithFixes(proto.CloneOf(stmt))
+	text, err := deparseWithCycleMarks(proto.CloneOf(stmt))
 	if err != nil {
 		return "", err
 	}
@@ -79,46 +79,24 @@ func deparseVerified(stmt *pg.Node) (string, error) {
 	return text, nil
 }
 
-// deparseWithFixes deparses a statement, modifying it. pg_query omits necessary parentheses around the operands of IS
-// NULL, IS TRUE and similar tests, and omits casts in CYCLE marks. Those nodes are replaced by placeholders and printed
-// separately.
-func deparseWithFixes(stmt *pg.Node) (string, error) {
-	var operands []*pg.Node
-	named := func(n *pg.Node) *pg.Node {
-		if n.GetAExpr() == nil && n.GetBoolExpr() == nil {
-			return n
-		}
-		operands = append(operands, n)
-		return pgquery.ColumnRef(fmt.Sprintf("operand %d", len(operands)))
-	}
-
-	pgquery.Walk(stmt, func(n proto.Message) bool {
-		switch test := n.(type) {
-		case *pg.NullTest:
-			test.Arg = named(test.Arg)
-		case *pg.BooleanTest:
-			test.Arg = named(test.Arg)
-		case *pg.CTECycleClause:
-			for _, mark := range []**pg.Node{&test.CycleMarkValue, &test.CycleMarkDefault} {
-				if (*mark).GetTypeCast() != nil {
-					operands = append(operands, *mark)
-					*mark = pg.MakeAConstStrNode(fmt.Sprintf("operand %d", len(operands)), 0)
-				}
+// deparseWithCycleMarks deparses a statement, modifying it. pg_query omits casts in CYCLE marks, so those are replaced
+// by placeholders and printed separately.
+func deparseWithCycleMarks(stmt *pg.Node) (string, error) {
+	var casts []*pg.Node
+	pgquery.Each(stmt, func(cycle *pg.CTECycleClause) {
+		for _, mark := range []**pg.Node{&cycle.CycleMarkValue, &cycle.CycleMarkDefault} {
+			if (*mark).GetTypeCast() != nil {
+				casts = append(casts, *mark)
+				*mark = pg.MakeAConstStrNode(fmt.Sprintf("cycle mark %d", len(casts)), 0)
 			}
 		}
-		return true
 	})
 
 	text, err := pgquery.Deparse(tree(stmt))
-	for i := 0; i < len(operands) && err == nil; i++ {
-		var operand string
-		operand, err = deparseWithFixes(selecting(operands[i : i+1]))
-		operand = strings.TrimPrefix(operand, "SELECT ")
-		if operands[i].GetTypeCast() != nil {
-			text = strings.ReplaceAll(text, fmt.Sprintf("'operand %d'", i+1), operand)
-		} else {
-			text = strings.ReplaceAll(text, fmt.Sprintf("\"operand %d\"", i+1), "("+operand+")")
-		}
+	for i := 0; i < len(casts) && err == nil; i++ {
+		var cast string
+		cast, err = pgquery.DeparseExpression(casts[i])
+		text = strings.ReplaceAll(text, fmt.Sprintf("'cycle mark %d'", i+1), cast)
 	}
 	return lexer.RepairCycleMarks(text), err
 }

@@ -27,7 +27,6 @@ SELECT ARRAY[id, s] FROM tame;
 -- error
 SELECT ints[1] + texts[1] FROM odd;
 
--- refused
 SELECT id, generate_subscripts(ints, 1), (ARRAY(SELECT g FROM generate_series(1, id) g))[2] FROM odd WHERE id < 4 ORDER BY 1, 2;
 
 SELECT id, jb, jb -> 'k', jb ->> 'k', jb -> 'a' -> 2 ->> 'b', jb #> '{a,2,b}', jb #>> '{o,p,q,0}', jb -> 0, jb ->> -1, jb ->> 'n', jb ->> 's', jb ->> 'z', jb ->> 't', jb ->> 'big', jb ->> '' FROM odd ORDER BY id;

@@ -289,6 +289,9 @@ SELECT id FROM tame WHERE ((g IS DISTINCT FROM i4) IS NOT NULL) IS TRUE AND init
 
 SELECT id, (1 IS DISTINCT FROM NULL) IS TRUE FROM tame;
 
--- a text looks like what the printer has in the place of an operand
--- refused
 SELECT id, '"operand 1"' || ((1 IS DISTINCT FROM 2) IS NOT FALSE) FROM tame;
+
+-- operands that need their parentheses
+SELECT id, initcap(s), (g > 1 AND i4 > 1) IN (false), (id IN (SELECT 1)) BETWEEN true AND true FROM tame;
+
+SELECT id, initcap(s), (coalesce(ARRAY[g], '{}'))[1], timestamp '2024-01-01' AT TIME ZONE ('UT' || 'C') FROM tame;

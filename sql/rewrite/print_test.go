@@ -1,0 +1,52 @@
+package rewrite
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Each form has an operand (@), and can itself be the operand of every other form.
+var expressionForms = []string{
+	"@", "NOT @", "@ AND b", "b AND @", "@ OR b", "b OR @", "@ = b", "b = @", "- @", "@ + n", "n * @",
+	"@ IS TRUE", "@ IS NOT NULL", "@ IS DISTINCT FROM b", "b IS NOT DISTINCT FROM @",
+	"@ IS NORMALIZED", "@ IS NFD NORMALIZED", "@ IS DOCUMENT", "@ IS JSON",
+	"@ BETWEEN a AND b", "a BETWEEN @ AND b", "a BETWEEN b AND @", "(@, a) OVERLAPS (a, b)",
+	"@ IN (a, b)", "a IN (@, b)", "@ = ANY (a)", "a = ANY (@)",
+	"@ IN (SELECT b)", "@ NOT IN (SELECT b)", "@ > ALL (SELECT b)", "EXISTS (SELECT WHERE @)", "(SELECT @)",
+	"@ LIKE s", "s ILIKE @", "s LIKE 'x' ESCAPE @", "@ SIMILAR TO s", "s SIMILAR TO @", "s SIMILAR TO 'x' ESCAPE @",
+	"@::text", `@ COLLATE "C"`, "@ AT TIME ZONE s", "ts AT TIME ZONE @", "@ AT LOCAL",
+	"@[1]", "a[@]", "@.f", "(@, n)", "ARRAY[@]", "ARRAY(SELECT @)",
+	"f(@)", "nullif(@, b)", "coalesce(@, b)", "greatest(@, b)", "CASE @ WHEN a THEN b END",
+	"position(@ IN s)", "position(s IN @)", "substring(@ FROM 1)", "extract(year FROM @)",
+}
+
+// These clauses accept some expressions only in parentheses.
+var statementForms = []string{
+	"ALTER TABLE t ADD c int DEFAULT @ NOT NULL",
+	"CREATE INDEX ON t (@)",
+	"CREATE TABLE t () PARTITION BY LIST (@)",
+	"SELECT a ORDER BY a FETCH FIRST @ ROWS WITH TIES",
+}
+
+func TestPrintingKeepsNecessaryParentheses(t *testing.T) {
+	t.Parallel()
+	statements := slices.Clone(statementForms)
+	for _, form := range expressionForms {
+		statements = append(statements, "SELECT "+form)
+	}
+
+	for _, outer := range statements {
+		for _, inner := range expressionForms {
+			operand := "(" + strings.Replace(inner, "@", "(x)", 1) + ")"
+			text := strings.Replace(outer, "@", operand, 1)
+			statement := parse(text)
+			if statement == nil {
+				t.Fatalf("%s does not parse", text)
+			}
+			if _, err := deparseVerified(statement); err != nil {
+				t.Errorf("%s: %v", text, err)
+			}
+		}
+	}
+}
