@@ -57,7 +57,7 @@ var (
 		`\b(session_user|currval|lastval|txid_\w+|gen_random_uuid|information_schema|ctid|xmin|xmax|cmin|cmax)\b`,
 		`\bpg_(class|attr\w+|index\w*|constraint|depend|shdepend|trigger|proc|type|stat\w*|locks|rewrite|rules|views)\b`,
 		`\bpg_(get_\w+|\w*relation_\w+|\w+_size|settings|namespace|inherits|description|sequences?|enum|operator)\b`,
-		`\b(pg_my_temp_schema|explain_\w+)\b`) // the suite's explain_ functions return plans
+		`\b(pg_my_temp_schema|pg_cursors|explain_\w+)\b`) // the suite's explain_ functions return plans
 	queryStatement   = pattern(`^[(\s]*(select|values|with|table)\b`)
 	writingQuery     = pattern(`\b(insert|update|delete|merge|into|nextval|setval|set_config|share)\b`)
 	sessionStatement = pattern(`^(set|reset|analyze|prepare|deallocate)\b`)
