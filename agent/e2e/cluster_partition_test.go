@@ -23,7 +23,15 @@ func TestClusterRecoversFromNetworkPartitions(t *testing.T) {
 	}
 	decide(agents[0], agents[1])
 	fill(t, filler)
-	decide(agents[0], agents[1])
+	// The agent's log file has spare pages, so the agent remains current until a decision no longer fits into them.
+	eventually(t, "the agent with the full disk misses a decision", func() bool {
+		decide(agents[0], agents[1])
+		out, err := agents[2].sql("bob", "SHOW REQUEST "+requests[len(requests)-1])
+		if err == nil && !strings.Contains(out, "|EXECUTED|") {
+			t.Fatalf("SHOW REQUEST on a full disk = %s, want the state EXECUTED or an error", out)
+		}
+		return err != nil
+	})
 	refuses(t, agents[2], "the disk of this agent is full")
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
