@@ -8,20 +8,26 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"github.com/pganalyze/pg_query_go/v6/parser"
 	"google.golang.org/protobuf/proto"
+
+	"foreshadow/sql/quote"
 )
 
 // maxMessages bounds the depth of a tree for the deparser. A level of an expression is two protobuf messages.
 const maxMessages = 2*MaxDepth + 100
 
-// pg_query's deparser omits many necessary parentheses: it prints (a AND b) IS NULL as a AND b IS NULL. A tree has no
-// node for parentheses, so such an operand becomes the argument of this function, whose name is then removed from the
-// text. The name is random so that no user's text contains it.
-var parenthesesFunction = "p" + strings.ToLower(rand.Text())
+// pg_query's deparser prints some trees as SQL with another meaning. Deparse changes those trees so that the text is
+// right once this marker is removed from it. The marker is random so that no user's text contains it.
+var marker = "p" + strings.ToLower(rand.Text())
+
+var markerRemover = strings.NewReplacer("STORAGE "+marker, "", marker, "")
 
 // Deparse prints a tree. The tree may be deeper than any text that was parsed, because views are expanded in it.
 func Deparse(tree *pg.ParseResult) (string, error) {
 	tree = proto.CloneOf(tree)
-	Each(tree, parenthesizeOperands)
+	Each(tree, func(n proto.Message) {
+		parenthesizeOperands(n)
+		preserveNames(n)
+	})
 	encoded, err := proto.Marshal(tree)
 	if err != nil {
 		return "", err
@@ -32,7 +38,7 @@ func Deparse(tree *pg.ParseResult) (string, error) {
 		return "", errTooDeep
 	}
 	text, err := parser.DeparseFromProtobuf(encoded)
-	return strings.ReplaceAll(text, parenthesesFunction, ""), err
+	return markerRemover.Replace(text), err
 }
 
 // DeparseExpression prints an expression.
@@ -43,6 +49,31 @@ func DeparseExpression(n *pg.Node) (string, error) {
 	return strings.TrimPrefix(text, "SELECT "), err
 }
 
+// preserveNames protects the names of columns, arguments, types and collations that the deparser would print wrongly.
+func preserveNames(node proto.Message) {
+	switch n := node.(type) {
+	case *pg.Constraint:
+		for i, column := range Strings(n.FkDelSetCols) {
+			n.FkDelSetCols[i] = pg.MakeStrNode(Ident(column))
+		}
+	case *pg.NamedArgExpr:
+		n.Name = Ident(n.Name)
+	case *pg.TypeName:
+		// The deparser prints this type of unlimited length as char, which means char(1).
+		if len(n.Typmods) == 0 && slices.Equal(Strings(n.Names), []string{"pg_catalog", "bpchar"}) {
+			n.Names[1] = pg.MakeStrNode(marker + "bpchar")
+		}
+	case *pg.ColumnDef:
+		// In ALTER COLUMN TYPE, the deparser prints COLLATE after USING, where it applies to the expression instead of
+		// the column. It prints STORAGE, which this command lacks, in the right position.
+		if n.CollClause != nil && n.RawDefault != nil {
+			n.StorageName = marker + "COLLATE " + quote.Join(Strings(n.CollClause.Collname), ".", Ident)
+			n.CollClause = nil
+		}
+	}
+}
+
+// parenthesizeOperands adds the parentheses that the deparser omits: it prints (a AND b) IS NULL as a AND b IS NULL.
 func parenthesizeOperands(parent proto.Message) {
 	if indirection, ok := parent.(*pg.A_Indirection); ok && needsParenthesesBeforeSubscript(indirection.Arg) {
 		parenthesize(indirection.Arg)
@@ -54,8 +85,9 @@ func parenthesizeOperands(parent proto.Message) {
 	}
 }
 
+// parenthesize wraps an expression in a call of the marker, because a tree has no node for parentheses.
 func parenthesize(n *pg.Node) {
-	name := []*pg.Node{pg.MakeStrNode(parenthesesFunction)}
+	name := []*pg.Node{pg.MakeStrNode(marker)}
 	n.Node = pg.MakeFuncCallNode(name, []*pg.Node{{Node: n.Node}}, 0).Node
 }
 

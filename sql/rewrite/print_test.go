@@ -50,3 +50,24 @@ func TestPrintingKeepsNecessaryParentheses(t *testing.T) {
 		}
 	}
 }
+
+func TestPrintingKeepsNamesTypesAndCollations(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{
+		`ALTER TABLE t ADD FOREIGN KEY (a, "userId") REFERENCES u ON DELETE SET NULL (a, "userId")`,
+		`ALTER TABLE t ADD "order" int REFERENCES u ON DELETE SET DEFAULT ("order")`,
+		`ALTER TABLE t ADD CHECK (f("maxLength" => 3, "a""; --" => 4, plain => 5))`,
+		`ALTER TABLE t ALTER c TYPE text COLLATE "C" USING c::text, ALTER d TYPE text COLLATE s."de-DE" USING d || 'x'`,
+		`ALTER TABLE t ALTER c TYPE text COLLATE "C", ADD d text STORAGE main COLLATE "C"`,
+		`ALTER TABLE t ADD c pg_catalog.bpchar, ADD d char, ADD e char(3)`,
+		`CREATE INDEX ON t ((c::pg_catalog.bpchar)) WHERE c <> char 'abc' AND d = '{ab}'::pg_catalog.bpchar[]`,
+	} {
+		statement := parse(text)
+		if statement == nil {
+			t.Fatalf("%s does not parse", text)
+		}
+		if _, err := deparseVerified(statement); err != nil {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
