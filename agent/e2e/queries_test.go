@@ -43,6 +43,10 @@ func TestRandomQueriesMatchPrimaryOrAreRefused(t *testing.T) {
 		s.set(t, "TimeZone", zones[seed%uint64(len(zones))])
 		want, got, way := s.both(t, sql)
 		kind := verdict(sql, want, got)
+		if kind == different && sameColumns(want, got) && s.dependsOnPlan(t, sql) {
+			kind = ambiguous
+			t.Logf("seed %d: the primary's own rows depend on its plan:\n%s", seed, sql)
+		}
 		count[kind]++
 		count[way]++
 		if kind == failsElse {
@@ -113,6 +117,7 @@ const (
 	refused      = "refused"
 	timedOut     = "timed out"
 	failsElse    = "another value fails" // which value is computed first, and which never, is the plan's
+	ambiguous    = "depends on the plan"
 	different    = "different"
 )
 
