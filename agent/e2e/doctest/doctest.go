@@ -4,7 +4,7 @@
 // lines. These words can follow the language:
 //
 //   - the name of the test that runs the command, if it is not TestDocs;
-//   - "measured", if all numbers may vary, and not only times, sizes and identifiers;
+//   - "measured", if all numbers and briefly blocked calls may vary, and not only times, sizes and identifiers;
 //   - "slow", if TestDocs skips the command with -short.
 //
 // If the test binary has the flag -rewrite, that flag replaces the blocks that differ.

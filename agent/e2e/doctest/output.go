@@ -14,6 +14,8 @@ var (
 	// The agent wraps long notices at a greater width, and indents the next line by one space.
 	wrappedNotice = regexp.MustCompile(`(?m)^(NOTICE: .{100,})\n( [^|\n]+)$`)
 	number        = regexp.MustCompile(`\b\d+([.,]\d+)*\b`)
+	// Whether a call of the load arrives while a migration briefly holds a lock is a matter of chance.
+	briefBlock = regexp.MustCompile(`; blocked \d+ calls, the longest for [\d.]+ ms`)
 )
 
 // variableParts differ from run to run. Each has its own placeholder, so that a size cannot pass for a duration.
@@ -34,6 +36,10 @@ var variableParts = []struct {
 // normalize removes the padding and the line breaks of an output, and replaces its variable parts.
 func normalize(text string, measured bool) string {
 	text = strings.Join(strings.Fields(text), " ")
+	if measured {
+		text = briefBlock.ReplaceAllString(text, "")
+	}
+
 	for _, part := range variableParts {
 		text = part.pattern.ReplaceAllString(text, part.placeholder)
 	}
