@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+	"unicode/utf8"
 )
 
 // form is the recognized format of a text. Masking preserves the form and gives the same result in a text column, a
@@ -103,8 +104,9 @@ func formOf(v []byte) form {
 }
 
 // isDocument reports whether v is valid JSON without escapes that have alternative spellings.
+// json.Valid accepts invalid UTF-8, which decoding would replace with longer characters.
 func isDocument(v []byte) bool {
-	return json.Valid(v) && !bytes.Contains(v, []byte(`\u`)) && !bytes.Contains(v, []byte(`\/`))
+	return json.Valid(v) && utf8.Valid(v) && !bytes.Contains(v, []byte(`\u`)) && !bytes.Contains(v, []byte(`\/`))
 }
 
 func isEmail(v []byte) bool {

@@ -228,6 +228,7 @@ func FuzzText(f *testing.F) {
 	for _, v := range samples {
 		f.Add(v)
 	}
+	f.Add("[\"\xb9\\n\"]") // invalid UTF-8 in a JSON string with an escape
 	p := newPermuter(key)
 	f.Fuzz(func(t *testing.T, v string) {
 		masked := p.maskUncached(nil, []byte(v))
