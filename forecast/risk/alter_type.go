@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
-
-	"foreshadow/sql/pgquery"
 )
 
 // alterType rewrites unless the stored bytes stay valid. See ATColumnChangeRequiresRewrite in PostgreSQL's
@@ -72,10 +70,7 @@ const microseconds = 6
 func (c *Catalog) target(t *pg.TypeName) (Type, int32) {
 	typ := c.typ(c.TypeNames[typeKey(t)])
 	mods := collect(t.Typmods, func(m *pg.Node) int32 { return m.GetAConst().GetIval().GetIval() })
-	switch {
-	case typ.Name == "bpchar" && len(mods) == 0 && pgquery.Last(t.Names) == "bpchar" && len(t.Names) > 1:
-		return typ, 1 + 4
-	case len(mods) == 0:
+	if len(mods) == 0 {
 		return typ, -1
 	}
 	switch typ.Name {

@@ -78,6 +78,7 @@ ALTER TABLE customers ALTER COLUMN email TYPE text
 ALTER TABLE customers ALTER COLUMN name TYPE varchar
 ALTER TABLE customers ALTER COLUMN name TYPE varchar(50)
 ALTER TABLE customers ALTER COLUMN name TYPE char(50)
+ALTER TABLE customers ALTER COLUMN name TYPE pg_catalog.bpchar
 ALTER TABLE events ALTER COLUMN kind TYPE varchar(20)
 ALTER TABLE events ALTER COLUMN kind TYPE char(20)
 ALTER TABLE orders ALTER COLUMN placed TYPE timestamptz
