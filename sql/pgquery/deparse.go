@@ -49,7 +49,8 @@ func DeparseExpression(n *pg.Node) (string, error) {
 	return strings.TrimPrefix(text, "SELECT "), err
 }
 
-// preserveNames protects the names of columns, arguments, types and collations that the deparser would print wrongly.
+// preserveNames protects the names of columns, arguments, windows, types and collations that the deparser would print
+// wrongly.
 func preserveNames(node proto.Message) {
 	switch n := node.(type) {
 	case *pg.Constraint:
@@ -58,6 +59,10 @@ func preserveNames(node proto.Message) {
 		}
 	case *pg.NamedArgExpr:
 		n.Name = Ident(n.Name)
+	case *pg.WindowDef:
+		if n.Name != "" {
+			n.Name = Ident(n.Name)
+		}
 	case *pg.TypeName:
 		// The deparser prints this type of unlimited length as char, which means char(1).
 		if len(n.Typmods) == 0 && slices.Equal(Strings(n.Names), []string{"pg_catalog", "bpchar"}) {

@@ -61,6 +61,8 @@ func TestPrintingKeepsNamesTypesAndCollations(t *testing.T) {
 		`ALTER TABLE t ALTER c TYPE text COLLATE "C", ADD d text STORAGE main COLLATE "C"`,
 		`ALTER TABLE t ADD c pg_catalog.bpchar, ADD d char, ADD e char(3)`,
 		`CREATE INDEX ON t ((c::pg_catalog.bpchar)) WHERE c <> char 'abc' AND d = '{ab}'::pg_catalog.bpchar[]`,
+		`SELECT sum(a) OVER "By Day", avg(a) OVER ("By Day" ORDER BY a), count(*) OVER () FROM t WINDOW "By Day" AS ()`,
+		`SELECT json_arrayagg(a) OVER "a""; --" FROM t WINDOW "order" AS (PARTITION BY b), "a""; --" AS ("order")`,
 	} {
 		statement := parse(text)
 		if statement == nil {
