@@ -32,7 +32,7 @@ type testCommand struct {
 	SingleTransaction bool              `help:"Run all files in one transaction, as Alembic, Knex and Flyway's group mode do."`
 	AllowLoss         []string          `help:"Tables or columns whose data the migration may destroy; may be repeated." placeholder:"NAMES" sep:"none"`
 	Isolate           bool              `help:"Run the command in a network namespace from which only the copy is reachable. Needs Linux."`
-	Keep              []string          `help:"Variable that the command gets unchanged, because it names another service; may be repeated." placeholder:"NAME"`
+	Keep              []string          `help:"Variable that the command gets unchanged, or .env file that may contain addresses that are not redirected; may be repeated." placeholder:"NAME"`
 	Connect           string            `help:"Address that the command gets: proxy (a loopback port), direct (the agent's, for containers) or auto." enum:"auto,proxy,direct" default:"auto"`
 	DismissFile       string            `help:"File with the identifiers of statements to leave out of the load. The default is .foreshadow-dismiss, if it exists." placeholder:"FILE" type:"path"`
 	With              map[string]string `help:"Parameter of the TEST statement; may be repeated." placeholder:"NAME=VALUE" mapsep:"none"`

@@ -8,6 +8,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"os/exec"
 	"path/filepath"
@@ -39,8 +40,8 @@ const (
 // Command is a migration tool's command.
 type Command struct {
 	Args, Env []string
-	Dotenv    []string // the result of ReadDotenv
-	Keep      []string // names of variables that are not redirected
+	Dir       fs.FS    // the working directory, for its .env files; may be nil
+	Keep      []string // variables that are not redirected, and .env files that cause no refusal
 	Route     Route
 	Isolate   bool // run it in a network namespace that contains only the proxy
 	Input     io.Reader
@@ -48,6 +49,8 @@ type Command struct {
 
 	// Waited, if set, is called while the command runs, each time that it has waited for a CPU.
 	Waited func(time.Duration)
+
+	dotenv []string // the assignments of the .env files, those that take precedence first
 }
 
 // Check returns the reason why the command cannot be run, without running it.
@@ -60,6 +63,9 @@ func (c Command) Check(ctx context.Context) error {
 			WithHint("Give the program and its arguments as separate words, and set variables with env.")
 	}
 	if _, err := c.redirectArguments(Address{}); err != nil {
+		return err
+	}
+	if _, err := c.withDotenv(); err != nil {
 		return err
 	}
 
@@ -99,11 +105,12 @@ func (c Command) runsElsewhere() bool {
 
 // Run runs the command on the copy at target, and returns its exit status.
 func (c Command) Run(ctx context.Context, target Address) (int, error) {
+	c, err := c.withDotenv()
+	if err != nil {
+		return 0, err
+	}
 	if runtime.GOOS == "windows" {
 		c = c.withUppercaseNames()
-	}
-	if c.runsElsewhere() {
-		c.Dotenv = nil // Compose would recreate its database service with the changed variables
 	}
 
 	needsAgentAddress := c.Route == Auto && c.runsElsewhere()

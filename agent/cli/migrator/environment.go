@@ -57,7 +57,7 @@ func (c Command) withUppercaseNames() Command {
 	}
 
 	c.Env = uppercase(c.Env)
-	c.Dotenv = uppercase(c.Dotenv)
+	c.dotenv = uppercase(c.dotenv)
 	c.Keep = append(uppercase(c.Keep), c.Keep...) // assignments in arguments keep their case
 	return c
 }
@@ -111,7 +111,7 @@ var (
 // addressPrefixes returns the prefixes of variables that give an address in parts, such as DB_ for DB_HOST and DB_PORT.
 func (c Command) addressPrefixes() []string {
 	prefixes := []string{"PG"}
-	for _, variable := range slices.Concat(c.Env, c.Dotenv, c.Args) {
+	for _, variable := range slices.Concat(c.Env, c.dotenv, c.Args) {
 		match := hostVariable.FindStringSubmatch(variable)
 		if match == nil || match[1] == "PG" || otherEngine.MatchString(variable) || c.keeps(variable) {
 			continue

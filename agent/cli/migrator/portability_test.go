@@ -26,3 +26,14 @@ func TestVariablesInAnyCaseAreRedirectedForWindows(t *testing.T) {
 		t.Errorf("variables = %s, want the kept address and none of production", got)
 	}
 }
+
+func TestBatchFileGetsArgumentsWithSpaces(t *testing.T) {
+	t.Parallel()
+	const want = `cmd.exe /d /s /c ""C:\Program Files\npx.cmd" knex "my dir\\" "" \"a\""`
+	if got, err := batchCommandLine(`C:\Program Files\npx.cmd`, []string{"knex", `my dir\`, "", `"a"`}); got != want {
+		t.Errorf("got %s and error %v, want %s", got, err, want)
+	}
+	if got, err := batchCommandLine("flyway.cmd", []string{"a&b"}); err == nil {
+		t.Errorf("got %s, want a refusal of &", got)
+	}
+}

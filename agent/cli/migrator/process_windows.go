@@ -1,25 +1,33 @@
 package migrator
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 
 	"golang.org/x/sys/windows"
-
-	"foreshadow/sql/sqlerr"
 )
 
-// prepareProcess refuses arguments that would not arrive intact. Windows runs a batch file with cmd.exe, which takes the
-// & in a URL as the start of another command. The process shares the console, so it receives Ctrl-C itself.
+// prepareProcess runs a batch file with an explicit cmd.exe, because the implicit one removes the first and the last
+// quote of a command line that has several. The process shares the console, so it receives Ctrl-C itself.
 func prepareProcess(cmd *exec.Cmd) error {
 	extension := strings.ToLower(filepath.Ext(cmd.Path))
-	isBatchFile := extension == ".bat" || extension == ".cmd"
-	if isBatchFile && strings.ContainsAny(strings.Join(cmd.Args[1:], " "), "&|<>^%") {
-		return sqlerr.New(sqlerr.InvalidParameterValue, "an argument of the batch file has a character that cmd.exe interprets").
-			WithHint("Pass the address in a variable, such as FLYWAY_URL={copy-jdbc-url}.")
+	if extension != ".bat" && extension != ".cmd" {
+		return nil
 	}
+
+	line, err := batchCommandLine(filepath.Clean(cmd.Path), cmd.Args[1:])
+	if err != nil {
+		return err
+	}
+	system, err := windows.GetSystemDirectory()
+	if err != nil {
+		return fmt.Errorf("find cmd.exe: %w", err)
+	}
+	cmd.Path = filepath.Join(system, "cmd.exe")
+	cmd.SysProcAttr = &windows.SysProcAttr{CmdLine: line}
 	return nil
 }
 
