@@ -26,6 +26,14 @@ func readDifferences(ctx context.Context, t *measurement) (err error) {
 	return err
 }
 
+// compareAgain records the differences after a command that may have migrated the primary instead of the copy. An error
+// does not end the test, because its report must warn of that.
+func compareAgain(ctx context.Context, t *measurement) {
+	after, err := t.candidate.Differences(ctx)
+	t.Command.DifferencesAfter = after
+	t.Command.ComparedAgain = err == nil && t.candidate.Compare != nil
+}
+
 // markCatalogSteps finds the steps whose effect does not depend on the existing rows, if the instance's rows are in doubt.
 // A step that cannot be classified is assumed to depend on them.
 func markCatalogSteps(ctx context.Context, t *measurement) {

@@ -87,7 +87,7 @@ func questionResult(j *judgment, result objection) objection {
 	if j.refused {
 		causes = append(causes, j.Differences.Of(difference.Omitted).NamedIn(j.namesOfStep(j.ErrStep))...)
 	}
-	if len(causes) == 0 {
+	if len(causes) == 0 || j.neverConnected() {
 		return result
 	}
 	if result.cause != "" {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/load"
@@ -176,6 +177,14 @@ func TestCommandMustApplyItsWholeMigration(t *testing.T) {
 	exits := func(status int) edit { return func(r *Record) { r.Command.ExitStatus = status } }
 	rolledBack := func(r *Record) { r.Steps[0].Committed = false }
 	query := func(r *Record) { r.Steps[0] = Step{IsQuery: true, Calls: 1} }
+	changed := difference.Record{{Kind: difference.OutdatedSchema, Table: "public.orders", Detail: "was changed"}}
+	unconfirmed := difference.Record{{Kind: difference.OutdatedSchema}}
+	elsewhere := func(before, after difference.Record) func(*Record) {
+		return func(r *Record) {
+			r.Differences = before
+			r.Command = CommandRun{ComparedAgain: true, DifferencesAfter: after}
+		}
+	}
 
 	checkVerdicts(t, Command, []verdictCase{
 		{"healthy", exits(0), pass, ""},
@@ -183,6 +192,11 @@ func TestCommandMustApplyItsWholeMigration(t *testing.T) {
 		{"SQL error", all(exits(1), aborted("42703", "")), fail, alterSQL},
 		{"killed", all(exits(137), aborted("42703", "")), unknown, "signal 9"},
 		{"no session", func(r *Record) { r.Command = CommandRun{ExitStatus: 1} }, unknown, "never connected"},
+		{"primary not compared", func(r *Record) { r.Command = CommandRun{} }, unknown, "could not read it"},
+		{"primary unchanged", elsewhere(nil, nil), unknown, "did not change"},
+		{"primary changed", elsewhere(nil, changed), unknown, "changed meanwhile: public.orders was changed"},
+		{"primary changed earlier", elsewhere(changed, changed), unknown, "already differed"},
+		{"primary unconfirmed", elsewhere(unconfirmed, changed), unknown, "could not read it"},
 		{"no statement", func(r *Record) { r.Steps = nil }, unknown, "sent no statement"},
 		{"only queries", query, pass, "sent only queries"},
 		{"disconnected", func(r *Record) { r.Command.Abandoned = &r.Steps[0] }, unknown, "without committing"},

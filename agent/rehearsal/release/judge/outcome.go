@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/forecast/risk"
@@ -44,6 +45,14 @@ func (r *Record) FailedByOmission() bool {
 
 // judgeCommand attributes a command's failure to its latest error, if it has one.
 func (j *judgment) judgeCommand() {
+	if j.neverConnected() {
+		_, reason := j.judgeExit()
+		j.object("command", objection{rehearsal.Unknown, "the command may have changed another database",
+			reason + "; " + j.describePrimarySchema(), "Check the database in the command's own settings. " +
+				"Make the command use DATABASE_URL or the PG* variables, and add --isolate."})
+		return
+	}
+
 	status := j.Command.ExitStatus
 	j.refused = status != 0 && !wasKilled(status) && j.Err != nil
 	if j.refused {
@@ -51,6 +60,29 @@ func (j *judgment) judgeCommand() {
 	} else if verdict, reason := j.judgeExit(); verdict != rehearsal.Pass {
 		j.object("command", objection{verdict, notApplied, reason, "Read the command's output, and correct the command."})
 	}
+}
+
+func (r *Record) neverConnected() bool { return r.Kind == Command && r.Command.Sessions == 0 }
+
+// describePrimarySchema says whether the primary's schema has changed while the command ran.
+func (r *Record) describePrimarySchema() string {
+	const unknown = "it is unknown whether the primary's schema changed meanwhile, because "
+	before := r.Differences.Of(difference.OutdatedSchema)
+	after := r.Command.DifferencesAfter.Of(difference.OutdatedSchema)
+	isUnconfirmed := func(d difference.Difference) bool { return d.Table == "" && d.Object == "" }
+	added := after.Filter(func(d difference.Difference) bool {
+		return !slices.ContainsFunc(before, func(old difference.Difference) bool { return old.String() == d.String() })
+	})
+
+	switch {
+	case !r.Command.ComparedAgain || slices.ContainsFunc(slices.Concat(before, after), isUnconfirmed):
+		return unknown + "the agent could not read it"
+	case len(added) > 0:
+		return "the primary's schema changed meanwhile: " + added.String()
+	case len(before) > 0: // a second change of an object gives the same difference
+		return unknown + "it already differed from the instance's"
+	}
+	return "the primary's schema did not change meanwhile, but its rows were not compared"
 }
 
 // CommandSucceeded reports whether the copy has the command's whole migration, so that calls can be compared.
@@ -69,8 +101,7 @@ func (r *Record) judgeExit() (verdict, reason string) {
 	status := r.Command.ExitStatus
 	switch {
 	case r.Command.Sessions == 0:
-		return rehearsal.Unknown, fmt.Sprintf("the command never connected to the copy (exit status %d); "+
-			"it must take its database from DATABASE_URL or the PG* variables", status)
+		return rehearsal.Unknown, fmt.Sprintf("the command never connected to the copy (exit status %d)", status)
 	case wasKilled(status):
 		return rehearsal.Unknown, fmt.Sprintf("the command was killed by signal %d", status-signalStatus)
 	case status != 0:

@@ -128,6 +128,10 @@ type LockHold struct {
 type CommandRun struct {
 	ExitStatus, Sessions int
 	Abandoned            *Step // its session ended before its change was committed
+
+	// If the command had no session, the instance is compared with the primary again.
+	ComparedAgain    bool
+	DifferencesAfter difference.Record
 }
 
 // ServerStep is a step of an upgrade or of a change of settings.
