@@ -136,6 +136,8 @@ var owners = map[string][]string{
 	"github.com/sajari/regression":      {"forecast"},
 	"github.com/xdg-go/scram":           {"pgwire"},
 	"github.com/alecthomas/kong":        {"agent/config", "agent/cli"},
+	"github.com/golang-migrate/":        {"agent/rehearsal/migrations"},
+	"github.com/rubenv/sql-migrate":     {"agent/rehearsal/migrations"},
 	"k8s.io/":                           {"agent/orchestrator/host/kubernetes"},
 	"golang.org/x/crypto/":              {"cluster/signature"},
 	"golang.org/x/mod/sumdb":            {"agent/governance/evidence"},

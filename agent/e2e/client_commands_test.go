@@ -35,6 +35,8 @@ func checkClientCommands(t *testing.T, c clientBuild, d *dev) {
 	write(t, filepath.Join(c.dir, "2_note.up.sql"), "\ufeffALTER TABLE orders\r\n  ADD note text;\r\n")
 	write(t, filepath.Join(c.dir, "3_index.up.sql"), "\\set ON_ERROR_STOP on\nCREATE INDEX CONCURRENTLY ON orders (note)")
 	write(t, filepath.Join(c.dir, "4_next.up.sql"), "-- empty")
+	c.expect(t, 2, "2_note.up.sql: golang-migrate cannot run a file that has a byte order mark", test...)
+	test = append(test, "--tool=plain")
 	c.expect(t, 0, "pass: ", slices.Concat(test, strings.Split(ciLoadLines, "\n"))...)
 	write(t, filepath.Join(c.dir, "4_next.up.sql"), "SELECT 1;\nALTR TABLE orders")
 	c.expect(t, 1, `4_next.up.sql:2: syntax error at or near "ALTR"`, test...)

@@ -174,6 +174,8 @@ type Part struct {
 	Alone bool
 	// Code is set for DO and CALL, which may end transactions.
 	Code bool
+	// NeedsBlock is set for LOCK, which fails outside a transaction block.
+	NeedsBlock bool
 	// RollsBack is set for ROLLBACK, but not for ROLLBACK TO SAVEPOINT.
 	RollsBack bool
 }
@@ -183,7 +185,8 @@ func (s *Script) Parts() []Part {
 	return collect(s.statements, func(st *statement) Part {
 		control := st.node.GetTransactionStmt()
 		return Part{Text: st.text, Data: st.data, Control: control != nil, Alone: lexer.RunsAlone(st.text),
-			Code: isCode(st.node), RollsBack: control.GetKind() == pg.TransactionStmtKind_TRANS_STMT_ROLLBACK}
+			Code: isCode(st.node), NeedsBlock: st.node.GetLockStmt() != nil,
+			RollsBack: control.GetKind() == pg.TransactionStmtKind_TRANS_STMT_ROLLBACK}
 	})
 }
 

@@ -7,7 +7,9 @@ import (
 
 // These patterns match the outline of a statement.
 var (
-	transactionCommand = regexp.MustCompile(`^(begin|start|commit|end|rollback|abort|savepoint|release|prepare transaction \?) `)
+	beginCommand = regexp.MustCompile(`^(begin|start) `)
+	endCommand   = regexp.MustCompile(`^(commit|end|rollback|abort|prepare transaction \?) `)
+	blockCommand = regexp.MustCompile(`^(savepoint|release|rollback (\w+ )?to|(commit|end|rollback|abort) (\w+ )?and chain) `)
 
 	nontransactionalCommand = regexp.MustCompile(`^(` + strings.Join([]string{
 		`(create|create unique|drop) index concurrently `,
@@ -21,16 +23,34 @@ var (
 	}, "|") + `)`)
 )
 
-// ControlsTransaction reports whether a valid statement is a transaction or savepoint command.
-func ControlsTransaction(statement string) bool {
-	return transactionCommand.MatchString(outline(statement))
+// Control is the effect of a statement on the transaction block.
+type Control int
+
+const (
+	NoControl Control = iota
+	Begins
+	Ends
+	NeedsBlock // a savepoint command or AND CHAIN, which requires an explicit block and leaves one open
+)
+
+// TransactionControl classifies a valid statement.
+func TransactionControl(statement string) Control {
+	switch text := Outline(statement); {
+	case beginCommand.MatchString(text):
+		return Begins
+	case blockCommand.MatchString(text):
+		return NeedsBlock
+	case endCommand.MatchString(text):
+		return Ends
+	}
+	return NoControl
 }
 
 // RunsAlone reports whether a valid statement cannot run in a transaction block, such as CREATE INDEX CONCURRENTLY.
-func RunsAlone(statement string) bool { return nontransactionalCommand.MatchString(outline(statement)) }
+func RunsAlone(statement string) bool { return nontransactionalCommand.MatchString(Outline(statement)) }
 
-// outline returns the first tokens of a statement, each followed by a space. A question mark stands for quoted text.
-func outline(statement string) string {
+// Outline returns the first tokens of a statement, each followed by a space. A question mark stands for quoted text.
+func Outline(statement string) string {
 	const maxBytes = 1000 // enough for DETACH PARTITION with the longest names
 
 	var out strings.Builder

@@ -23,8 +23,8 @@ func TestStatementsAreClassifiedByTheirTransactionBehavior(t *testing.T) {
 			if got := RunsAlone(statement); got != c.alone {
 				t.Errorf("RunsAlone(%q) = %t, want %t", statement, got, c.alone)
 			}
-			if got := ControlsTransaction(statement); got != c.controls {
-				t.Errorf("ControlsTransaction(%q) = %t, want %t", statement, got, c.controls)
+			if got := TransactionControl(statement) != NoControl; got != c.controls {
+				t.Errorf("%q controls the transaction = %t, want %t", statement, got, c.controls)
 			}
 		}
 	}

@@ -28,14 +28,14 @@ func (c testCommand) testFix(context.Context, terminal.Streams, *pgx.Conn, strin
 }
 
 // checkSyntax has the agent parse the migrations, because PostgreSQL's parser needs cgo.
-func (c testCommand) checkSyntax(ctx context.Context, files []migrations.File) error {
+func (c testCommand) checkSyntax(ctx context.Context, plan *migrations.Plan) error {
 	conn, err := c.Dial(ctx, "", nil)
 	if err != nil {
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 
-	return migrations.CheckSyntax(files, func(script string) error { return parseOnAgent(ctx, conn.PgConn(), script) })
+	return plan.CheckSyntax(func(script string) error { return parseOnAgent(ctx, conn.PgConn(), script) })
 }
 
 // parseOnAgent only prepares statements, so nothing is executed. EXPLAIN RISK reads a script as TEST RELEASE does, but

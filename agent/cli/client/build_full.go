@@ -13,8 +13,8 @@ import (
 func (testCommand) checkBuild() error { return nil }
 
 // checkSyntax parses the migrations without an agent.
-func (testCommand) checkSyntax(_ context.Context, files []migrations.File) error {
-	return migrations.CheckSyntax(files, func(script string) error {
+func (testCommand) checkSyntax(_ context.Context, plan *migrations.Plan) error {
+	return plan.CheckSyntax(func(script string) error {
 		_, err := risk.Parse(script)
 		return err
 	})

@@ -22,12 +22,14 @@ import (
 type testCommand struct {
 	ConnectionFlags
 	Migration         string            `help:"File or directory of the migrations to test." xor:"change" placeholder:"DIR|FILE" type:"path"`
+	Tool              string            `help:"Migration tool whose rules apply to the files, such as dbmate or flyway, or plain. By default, it is recognized." placeholder:"NAME"`
 	Upgrade           int               `help:"Major version of PostgreSQL to test an upgrade to." xor:"change" placeholder:"VERSION"`
 	Set               map[string]string `help:"Setting to test; may be repeated." xor:"change" placeholder:"NAME=VALUE" mapsep:"none"`
 	Fix               string            `help:"Object of a finding whose fix to test. Needs the full build." xor:"change" placeholder:"OBJECT"`
 	Instance          string            `help:"Predictive instance to test on. The test runs on a copy of it." required:"" placeholder:"NAME"`
 	After             string            `help:"Last migration applied on the instance. It and all earlier ones are skipped." placeholder:"NAME"`
 	Pending           bool              `help:"Skip the migrations listed in the migration tool's ledger on the instance."`
+	OutOfOrder        bool              `help:"With --pending, accept a migration that precedes an applied one, as goose -allow-missing does."`
 	Wait              time.Duration     `help:"How long to wait for an instance that is being built, or updated after a deployment." placeholder:"DURATION"`
 	SingleTransaction bool              `help:"Run all files in one transaction, as Alembic, Knex and Flyway's group mode do."`
 	AllowLoss         []string          `help:"Tables or columns whose data the migration may destroy; may be repeated." placeholder:"NAMES" sep:"none"`
@@ -65,6 +67,9 @@ func (c testCommand) Validate(parsed *kong.Context) error {
 	if c.Migration == "" && (c.After != "" || c.Pending || c.SingleTransaction) {
 		return errors.New("--after, --pending and --single-transaction need --migration")
 	}
+	if c.Migration == "" && (c.Tool != "" || c.OutOfOrder) {
+		return errors.New("--tool and --out-of-order need --migration")
+	}
 	return nil
 }
 
@@ -86,6 +91,11 @@ type releaseReport struct {
 	Reason     string          `json:"reason"`
 	Steps      []releaseStep   `json:"steps"`
 	Statements []loadStatement `json:"statements"`
+
+	// These are set only for --migration.
+	Tool       string               `json:"tool,omitempty"`
+	Skipped    []migrations.Skipped `json:"skipped,omitempty"`
+	SaferFiles []migrations.File    `json:"safer_files,omitempty"`
 }
 
 type releaseStep struct {
@@ -190,11 +200,15 @@ func (c testCommand) testUntilPrepared(ctx context.Context, t terminal.Streams) 
 	}
 }
 
-func (c testCommand) test(ctx context.Context, t terminal.Streams) (*releaseReport, error) {
-	statement, err := c.change(ctx)
-	if err != nil {
+func (c testCommand) test(ctx context.Context, t terminal.Streams) (_ *releaseReport, err error) {
+	if c.With, err = c.withDismissed(); err != nil {
 		return nil, err
 	}
+	if c.Migration != "" {
+		return c.testMigrations(ctx)
+	}
+
+	statement := c.change()
 	conn, err := c.Dial(ctx, "", nil) // the notice would repeat the report's verdict
 	if err != nil {
 		return nil, err
@@ -238,60 +252,15 @@ func (r *releaseReport) read(ctx context.Context, conn *pgx.Conn) error {
 	return readRows(ctx, conn, &r.Statements, statementsSQL, r.Rehearsal)
 }
 
-// change builds the statement that tests the change.
-func (c testCommand) change(ctx context.Context) (string, error) {
-	with, err := c.withDismissed()
-	if err != nil {
-		return "", err
-	}
-	c.With = with
-
+// change builds the statement that tests a change other than --migration.
+func (c testCommand) change() string {
 	switch {
 	case len(c.program) > 0 || c.Fix != "":
-		return "START TEST RELEASE" + c.clauses(c.With), nil
+		return "START TEST RELEASE" + c.clauses(c.With)
 	case len(c.Set) > 0:
-		return "TEST SETTINGS " + parameterList(c.Set) + c.clauses(c.With), nil
-	case c.Migration == "":
-		return fmt.Sprint("TEST UPGRADE TO ", c.Upgrade, c.clauses(c.With)), nil
+		return "TEST SETTINGS " + parameterList(c.Set) + c.clauses(c.With)
 	}
-	applied, err := c.applied(ctx)
-	if err != nil {
-		return "", err
-	}
-	files, err := migrations.Read(c.Migration, c.After, applied...)
-	if err != nil {
-		return "", err
-	}
-	if err := c.checkSyntax(ctx, files); err != nil {
-		return "", err
-	}
-	return c.statement(files)
-}
-
-// statement builds the TEST RELEASE statement. With several files, each runs in its own transaction unless
-// --single-transaction is set.
-func (c testCommand) statement(files []migrations.File) (string, error) {
-	with := map[string]string{}
-	maps.Copy(with, c.With)
-	transaction := strings.ToLower(with["transaction"])
-	switch {
-	case c.SingleTransaction && transaction != "":
-		return "", sqlerr.New(sqlerr.InvalidParameterValue, "--single-transaction conflicts with parameter \"transaction\"").
-			WithHint("Give one of them.")
-	case c.SingleTransaction:
-		transaction, with["transaction"] = "off", "on" // one for the whole script instead of one per file
-	case len(files) > 1:
-		with["transaction"] = "off"
-	}
-	for i, f := range files {
-		files[i].Text = migrations.WithoutTransaction(f)
-		if c.SingleTransaction && files[i].Text != f.Text {
-			return "", sqlerr.New(sqlerr.InvalidParameterValue, "%s must not run in a transaction", f.Path).
-				WithHint("Test it without --single-transaction.")
-		}
-	}
-	script := migrations.Join(files, transaction)
-	return "TEST RELEASE " + quote.Literal(script) + c.clauses(with), nil
+	return fmt.Sprint("TEST UPGRADE TO ", c.Upgrade, c.clauses(c.With))
 }
 
 func (c testCommand) clauses(with map[string]string) string {

@@ -11,7 +11,7 @@ func TestDismissFileBecomesAParameter(t *testing.T) {
 	t.Parallel()
 	c := testCommand{Upgrade: 18, DismissFile: filepath.Join(t.TempDir(), "list"),
 		With: map[string]string{"dismiss": "ba9876543210"}}
-	if _, err := c.change(t.Context()); err == nil {
+	if _, err := c.withDismissed(); err == nil {
 		t.Error("a missing file was accepted")
 	}
 
@@ -22,7 +22,8 @@ func TestDismissFileBecomesAParameter(t *testing.T) {
 		if err := os.WriteFile(c.DismissFile, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		got, err := c.change(t.Context())
+		with, err := c.withDismissed()
+		got := parameterList(with)
 		if err != nil {
 			got = err.Error()
 		}

@@ -4,17 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/cli/terminal"
-	"foreshadow/agent/postgres/catalog"
-	"foreshadow/agent/postgres/ledger"
-	"foreshadow/agent/rehearsal/migrations"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
@@ -34,10 +28,6 @@ func (c testCommand) testWhenReady(ctx context.Context, t terminal.Streams) (*re
 			return nil, err
 		}
 		r, err := c.test(ctx, t)
-		if errors.Is(err, migrations.ErrAllApplied) {
-			return &releaseReport{Instance: c.Instance, Verdict: verdictPass, Reason: err.Error(),
-				Steps: []releaseStep{}, Statements: []loadStatement{}}, nil
-		}
 		if err == nil || request == 0 || time.Now().After(deadline) {
 			return r, err
 		}
@@ -100,28 +90,4 @@ func (c testCommand) awaitUpdate(ctx context.Context, t terminal.Streams, conn *
 		}
 	}
 	return ctx.Err()
-}
-
-// applied reads the migration ledger of the instance if --pending is given.
-func (c testCommand) applied(ctx context.Context) (ledger.Entries, error) {
-	if !c.Pending {
-		return nil, nil
-	}
-	conn, err := c.Dial(ctx, c.Instance, nil)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	known := slices.Sorted(maps.Keys(ledger.Queries))
-	var found []string
-	if err := conn.QueryRow(ctx, `SELECT array_agg(name) FROM unnest($1::text[]) name WHERE to_regclass(name) IS NOT NULL`,
-		known).Scan(&found); err != nil {
-		return nil, fmt.Errorf("look for the migration ledger: %w", err)
-	}
-	if len(found) != 1 {
-		return nil, sqlerr.New(sqlerr.ObjectNotInState, "--pending needs one migration ledger in the search path of "+
-			"predictive instance %q, and found %d", c.Instance, len(found)).
-			WithHint("Supported ledgers are %s. Otherwise name the last applied migration with --after.", strings.Join(known, ", "))
-	}
-	return catalog.Rows[ledger.Entry](ctx, conn, ledger.Queries[found[0]])
 }

@@ -5,26 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
-
-	"foreshadow/agent/rehearsal/migrations"
 )
-
-func TestSingleTransactionJoinsFilesAndRejectsConflicts(t *testing.T) {
-	t.Parallel()
-	c := testCommand{Instance: "next", SingleTransaction: true}
-	got, err := c.statement([]migrations.File{{Text: "ALTER TABLE a ADD b int"}, {Text: "UPDATE a SET b = 1"}})
-	want := "TEST RELEASE 'ALTER TABLE a ADD b int\n;\nUPDATE a SET b = 1\n;\n' ON \"next\" WITH (\"transaction\" = 'on')"
-	if err != nil || got != want {
-		t.Errorf("statement = %q, %v; want %q", got, err, want)
-	}
-	if _, err := c.statement([]migrations.File{{Text: "-- no-transaction\nVACUUM a"}}); err == nil {
-		t.Error("a file that asks for no transaction is put into one")
-	}
-	c.With = map[string]string{"transaction": "off"}
-	if _, err := c.statement([]migrations.File{{Text: "DROP TABLE a"}}); err == nil {
-		t.Error("conflicting options are accepted")
-	}
-}
 
 func TestMarkdownKeepsNamesPlain(t *testing.T) {
 	t.Parallel()
@@ -50,8 +31,8 @@ func TestUpgradeAndSettingsFlagsAreQuoted(t *testing.T) {
 		`TEST SETTINGS ("jit" = 'off', "x""" = 'a'') ON y') ON "next"`: {Set: map[string]string{"jit": "off", `x"`: "a') ON y"}},
 	} {
 		c.Instance = "next"
-		if got, err := c.change(t.Context()); got != want || err != nil {
-			t.Errorf("got %s, %v; want %s", got, err, want)
+		if got := c.change(); got != want {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }

@@ -1,32 +1,87 @@
 package migrations
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
+
+	"foreshadow/sql/lexer"
 )
+
+const byteOrderMark = "\ufeff"
 
 // ReadText reads a file without its byte order mark, and converts UTF-16 to UTF-8.
 func ReadText(name string) (string, error) {
-	text, err := os.ReadFile(name)
+	content, err := os.ReadFile(name)
+	if err != nil {
+		return "", err
+	}
+	return decodeText(name, string(content))
+}
+
+func decodeText(name, content string) (string, error) {
+	if !isUTF16(content) {
+		return strings.TrimPrefix(content, byteOrderMark), nil
+	}
+
+	order := unicode.LittleEndian
+	if content[0] == 0 {
+		order = unicode.BigEndian
+	}
+	text, err := unicode.UTF16(order, unicode.UseBOM).NewDecoder().String(content)
+	if err != nil || len(content)%2 != 0 || strings.Contains(text, "\x00") {
+		return "", fmt.Errorf("%s is encoded in UTF-32 or damaged UTF-16; save it as UTF-8", name)
+	}
+	return strings.TrimPrefix(text, byteOrderMark), nil
+}
+
+// isUTF16 recognizes UTF-16 by its byte order mark, or by the zero byte of its first character.
+func isUTF16(content string) bool {
+	start := content[:min(2, len(content))]
+	return start == "\xff\xfe" || start == "\xfe\xff" || strings.Contains(start, "\x00")
+}
+
+// decode returns the text of a migration. Most tools send the bytes of a file unchanged, and the server rejects a byte
+// order mark and UTF-16.
+func (t *tool) decode(f *file) (string, error) {
+	content, err := f.read()
 	if err != nil {
 		return "", err
 	}
 
-	// Without a byte order mark, UTF-16 is recognized by the zero byte of its first character.
-	if start := string(text[:min(2, len(text))]); start == "\xff\xfe" || start == "\xfe\xff" || strings.Contains(start, "\x00") {
-		order := unicode.LittleEndian
-		if start[0] == 0 {
-			order = unicode.BigEndian
-		}
-		truncated := len(text)%2 != 0
-		text, err = unicode.UTF16(order, unicode.UseBOM).NewDecoder().Bytes(text)
-		if err != nil || truncated || bytes.Contains(text, []byte{0}) {
-			return "", fmt.Errorf("%s is encoded in UTF-32 or damaged UTF-16; save it as UTF-8", name)
+	if !t.readsBOM && (isUTF16(content) || strings.HasPrefix(content, byteOrderMark)) {
+		return "", refuse(f.path, t.name+" cannot run a file that has a byte order mark or is in UTF-16",
+			"Save it as UTF-8 without a byte order mark.")
+	}
+	return decodeText(f.path, content)
+}
+
+// repairComments replaces invalid UTF-8 in comments, such as a name in Latin-1.
+func repairComments(text string) string {
+	if utf8.ValidString(text) {
+		return text
+	}
+
+	var out strings.Builder
+	copied := 0
+	for token := range lexer.Tokens(text) {
+		if token.Kind == lexer.Comment {
+			out.WriteString(text[copied:token.From] + strings.ToValidUTF8(text[token.From:token.To], "?"))
+			copied = token.To
 		}
 	}
-	return strings.TrimPrefix(string(text), "\ufeff"), nil
+	return out.String() + text[copied:]
+}
+
+// invalidOffset returns the offset of the first byte that PostgreSQL rejects in UTF-8 text, or -1.
+func invalidOffset(text string) int {
+	for i, r := range text {
+		if r == 0 || r == utf8.RuneError && !strings.HasPrefix(text[i:], string(utf8.RuneError)) {
+			return i
+		}
+	}
+	return -1
 }

@@ -18,7 +18,7 @@ func TestReadDecodesOrNamesEncoding(t *testing.T) {
 		if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got := fmt.Sprint(Read(name, "")); !strings.Contains(got, want) {
+		if got := fmt.Sprint(ReadText(name)); !strings.Contains(got, want) {
 			t.Errorf("%q: got %s, want %s", content, got, want)
 		}
 	}

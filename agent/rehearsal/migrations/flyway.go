@@ -1,134 +1,225 @@
 package migrations
 
 import (
-	"fmt"
-	"os"
-	"path/filepath"
+	"cmp"
+	"hash/crc32"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
-	"foreshadow/sql/sqlerr"
+	"foreshadow/agent/postgres/ledger"
+	"foreshadow/sql/lexer"
+	"foreshadow/sql/quote"
 )
+
+var flyway = &tool{
+	name:            "flyway",
+	rule:            "it runs each file in one transaction, unless all its statements need none",
+	marks:           func(f *file) bool { return strings.Contains(f.base(), "__") && identifyFlyway(f) != nil },
+	layout:          recursive,
+	identify:        identifyFlyway,
+	compare:         func(a, b *migration) int { return cmp.Or(compareVersions(a, b), byKey(a, b)) },
+	open:            openFlyway,
+	history:         "flyway_schema_history",
+	requireOrder:    true,
+	verify:          verifyFlyway,
+	readsBOM:        true,
+	acceptsCopyData: true,
+	parse:           func(r *reader, m *migration, text string) ([]unit, error) { return r.parseFlyway(m.file, text) },
+	surround:        addFlywayCallbacks,
+	afterCommit:     beginsAgain,
+	write:           writeFlyway,
+	howToRunAlone:   "give it a file of its own, with executeInTransaction=false in its .conf file",
+}
 
 var (
-	versioned = regexp.MustCompile(`^V[0-9][0-9._]*__.*\.sql$`)
-	callback  = regexp.MustCompile(`^((?:before|after)(?:Validate|(?:Each)?Migrate(?:Statement|Applied)?|Versioned|` +
-		`Repeatables))(?:__.*)?\.sql$`) // only the events of flyway migrate
-	placeholder = regexp.MustCompile(`\$\{[^}\n]+\}`)
+	// flywayName matches versioned and repeatable migrations. Baseline migrations do not apply to a database that has tables.
+	flywayName = regexp.MustCompile(`^(V\d+(?:[._]\d+)*|R)(?:__(.*))?\.(?i:sql)$`)
+	// flywayCallback matches the callbacks of flyway migrate that run if it succeeds.
+	flywayCallback = regexp.MustCompile(`^(afterConnect|afterMigrateOperationFinish|(?:before|after)` +
+		`(?:Validate|(?:Each)?Migrate(?:Statement|Applied)?|Versioned|Repeatables))(?:__.*)?\.\w+$`)
 )
 
-// flyway reads a directory as Flyway does: versioned migrations, repeatable migrations, and callbacks named after their
-// events. Other files are ignored, including baselines, which do not apply to a database that has tables.
-type flyway struct {
-	callbacks map[string]string // scripts by event
-	sources   []File            // the files of the callbacks
-	settings  map[string]string
+func identifyFlyway(f *file) *migration {
+	match := flywayName.FindStringSubmatch(f.base())
+	if match == nil {
+		return nil
+	}
+
+	m := &migration{version: parseVersion(match[1]), description: strings.ReplaceAll(match[2], "_", " ")}
+	m.key = cmp.Or(m.version.String(), "R__"+m.description)
+	return m
 }
 
-// read returns the migrations with their placeholders replaced.
-func (t *flyway) read(path string, files []File) ([]File, error) {
-	t.callbacks, t.settings = map[string]string{}, toolSettings(path, "flyway.conf", "flyway.toml")
-	slices.SortStableFunc(files, func(a, b File) int { // regardless of directory
-		return compareVersions(filepath.Base(a.Path), filepath.Base(b.Path))
-	})
-	var out []File
-	for _, f := range files {
-		base := filepath.Base(f.Path)
-		event := callback.FindStringSubmatch(base)
-		if event == nil && !versioned.MatchString(base) && !repeatable.MatchString(base) {
+// callbackEvent returns the event for which Flyway runs a file, or "".
+func callbackEvent(f *file) string {
+	if match := flywayCallback.FindStringSubmatch(f.base()); match != nil && (f.isSQL() || programExtension.MatchString(f.path)) {
+		return match[1]
+	}
+	return ""
+}
+
+func verifyFlyway(r *reader, m *migration, e ledger.Entry) (state, error) {
+	text, err := decodeText(m.path, m.content)
+	if err != nil {
+		return 0, err
+	}
+	result := compareChecksum(e, flywayChecksum(text))
+
+	if m.version != nil {
+		shortened, isShortened := strings.CutSuffix(e.Name, "...")
+		isSame := e.Name == "" || e.Name == m.description || isShortened && strings.HasPrefix(m.description, shortened)
+		if !isSame {
+			return renamed, nil
+		}
+		return result, nil
+	}
+
+	// The checksum of a repeatable migration may include the values of its placeholders.
+	replaced, err := r.replacePlaceholders(m.file, text, nil)
+	if result == unchanged || err == nil && e.Checksum == flywayChecksum(replaced) {
+		return unchanged, nil
+	}
+	return runsAgain, nil
+}
+
+var lineEnds = strings.NewReplacer("\r", "", "\n", "")
+
+func flywayChecksum(text string) string {
+	return strconv.Itoa(int(int32(crc32.ChecksumIEEE([]byte(lineEnds.Replace(text))))))
+}
+
+// flywayRunsAlone matches the first words of the statements that Flyway runs without a transaction. It does not know
+// all that need that.
+var flywayRunsAlone = regexp.MustCompile(`^((create|drop) (database|tablespace|subscription)|alter system|vacuum|` +
+	`discard all|reindex( verbose)? (schema|database|system)|(create|drop)( unique)? index (?P<concurrently>concurrently)) `)
+
+func (r *reader) parseFlyway(f *file, text string) ([]unit, error) {
+	own, err := readScriptSettings(f)
+	if err != nil {
+		return nil, err
+	}
+	if text, err = r.replacePlaceholders(f, text, own); err != nil {
+		return nil, err
+	}
+	u := unit{source: f, queries: []string{text}, byStatement: true}
+
+	var alone []piece
+	pieces := splitQuery(text)
+	for _, p := range pieces {
+		match := flywayRunsAlone.FindStringSubmatch(lexer.Outline(p.statement))
+		if match == nil {
 			continue
 		}
-		var err error
-		if f.Text, err = t.replace(f); err != nil {
+		alone = append(alone, p)
+
+		waitsForTransactions := match[flywayRunsAlone.SubexpIndex("concurrently")] != ""
+		if waitsForTransactions && r.isFlywayEnabled("postgresql.transactional.lock") {
+			return nil, refuse(u.place(0, p.offset), "this statement would wait forever for the transaction that holds Flyway's lock",
+				"Set flyway.postgresql.transactional.lock=false, or FLYWAY_POSTGRESQL_TRANSACTIONAL_LOCK=false, here and for deployments.")
+		}
+	}
+
+	setting, isSet := own["executeintransaction"]
+	switch {
+	case isSet:
+		u.transaction = strings.EqualFold(setting, "true")
+	case !r.isFlywayEnabled("executeInTransaction"):
+	case len(alone) > 0 && len(alone) < countStatements(pieces) && !r.isFlywayEnabled("mixed"):
+		return nil, refuse(u.place(0, alone[0].offset), "Flyway refuses this statement beside others that run in a transaction",
+			"Give it a file of its own, or set executeInTransaction=false in "+f.base()+".conf.")
+	default:
+		u.transaction = len(alone) == 0
+	}
+
+	u.forbidsTransaction = !u.transaction
+	if u.forbidsTransaction && r.runsAtOnce {
+		return nil, refuse(f.path, "the file cannot run in the transaction of Flyway's setting group", hintCommand)
+	}
+	return []unit{u}, nil
+}
+
+// readCallbacks returns the callbacks by their events, in the order of their descriptions.
+func (r *reader) readCallbacks() (map[string][]unit, error) {
+	files := slices.SortedStableFunc(slices.Values(r.files), func(a, b *file) int { return strings.Compare(a.base(), b.base()) })
+	callbacks := map[string][]unit{}
+	for _, f := range files {
+		event := callbackEvent(f)
+		switch {
+		case event == "":
+			continue
+		case !f.isSQL():
+			return nil, notSQL(f.path)
+		case strings.HasSuffix(event, "Statement"):
+			return nil, refuse(f.path, "a callback for each statement is not supported", hintCommand)
+		}
+
+		text, err := decodeText(f.path, f.content)
+		if err != nil {
 			return nil, err
 		}
-
-		if event != nil {
-			t.sources = append(t.sources, f)
-			t.callbacks[event[1]] += strings.TrimSpace(f.Text) + "\n;\n"
-			continue
+		units, err := r.parseFlyway(f, text)
+		if err != nil {
+			return nil, err
 		}
-		if i := len(out) - 1; i >= 0 && versioned.MatchString(base) &&
-			slices.Equal(versionOf(base), versionOf(filepath.Base(out[i].Path))) {
-			return nil, fmt.Errorf("%s and %s have the same version", out[i].Path, f.Path)
-		}
-		out = append(out, f)
+		callbacks[event] = append(callbacks[event], units...)
 	}
-
-	if t.callbacks["beforeEachMigrateStatement"]+t.callbacks["afterEachMigrateStatement"] != "" {
-		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "%s has a callback for each statement", path).
-			WithHint("Such callbacks cannot be tested. Use a copy of the directory without them.")
-	}
-	return out, nil
+	return callbacks, nil
 }
 
-// replace substitutes placeholders. As in Flyway, the environment takes precedence.
-func (t *flyway) replace(f File) (string, error) {
-	own := toolSettings(f.Path, filepath.Base(f.Path)+".conf")
-	for _, settings := range []map[string]string{t.settings, own} {
-		if strings.EqualFold(settings["flyway.placeholderreplacement"]+settings["placeholderreplacement"], "false") {
-			return f.Text, nil
-		}
+// addFlywayCallbacks adds the callbacks. Those for each migration run in its transaction.
+func addFlywayCallbacks(r *reader, migrations []unit) (units []unit, err error) {
+	callbacks, err := r.readCallbacks()
+	if err != nil {
+		return nil, err
 	}
-
-	var missing error
-	text := placeholder.ReplaceAllStringFunc(f.Text, func(p string) string {
-		name := strings.ToLower(p[2 : len(p)-1])
-		if v, ok := os.LookupEnv("FLYWAY_PLACEHOLDERS_" + strings.ToUpper(name)); ok {
-			return v
-		}
-		if v, ok := t.settings["flyway.placeholders."+name]; ok {
-			return v
-		}
-
-		switch name {
-		case "flyway:filename":
-			return filepath.Base(f.Path)
-		case "flyway:defaultschema":
-			if v := t.settings["flyway.defaultschema"]; v != "" {
-				return v
-			}
-			return "public"
-		}
-
-		if missing == nil {
-			missing = f.refuse(strings.Index(f.Text, p), "placeholder "+p+" has no value",
-				"Set FLYWAY_PLACEHOLDERS_"+strings.ToUpper(name)+", or flyway.placeholders."+name+" in flyway.conf.")
-		}
-		return p
-	})
-	return text, missing
-}
-
-// surround adds the callbacks. Per-migration callbacks run in the migration's transaction, the others in separate ones.
-func (t *flyway) surround(files []File) []File {
-	var out []File
 	add := func(events ...string) {
 		for _, event := range events {
-			if text := t.callbacks[event]; text != "" {
-				out = append(out, File{Path: event, Text: text})
-			}
+			units = append(units, callbacks[event]...)
 		}
 	}
+	addStatement := func(sql string) { units = append(units, unit{source: migrations[0].source, queries: []string{sql}}) }
+	connect := func() {
+		if schema := r.flywaySchema(); schema != "" {
+			addStatement("SET search_path = " + quote.Ident(schema) + `, "$user", public`)
+		}
+		add("afterConnect")
+	}
 
+	// The first callbacks have a connection of their own, so their settings do not reach the migrations.
+	connect()
+	connected := len(units)
 	add("beforeValidate", "afterValidate", "beforeMigrate")
-	repeats := false
-	for _, f := range files {
-		if r := repeatable.MatchString(filepath.Base(f.Path)); r && !repeats {
-			repeats = true
+	if len(units) > connected {
+		addStatement("RESET ALL")
+		connect()
+	}
+
+	hasRepeatables := false
+	for _, m := range migrations {
+		if strings.HasPrefix(m.source.base(), "R") && !hasRepeatables {
+			hasRepeatables = true
 			add("afterVersioned", "beforeRepeatables")
 		}
-		f.before, f.after = t.callbacks["beforeEachMigrate"], ""
-		if text := t.callbacks["afterEachMigrate"]; text != "" {
-			f.after = "\n;\n" + text
+
+		group := slices.Concat(callbacks["beforeEachMigrate"], []unit{m}, callbacks["afterEachMigrate"])
+		for i, u := range group {
+			u.transaction = m.transaction
+			u.isContinued = i < len(group)-1
+			units = append(units, u)
 		}
-		out = append(out, f)
 	}
 
-	if !repeats {
+	if !hasRepeatables {
 		add("afterVersioned")
 	}
-	add("afterMigrateApplied", "afterMigrate")
-	return out
+	add("afterMigrateApplied", "afterMigrate", "afterMigrateOperationFinish")
+	return units, nil
+}
+
+func writeFlyway(steps []string, next func() string) []File {
+	header := "-- CONCURRENTLY also needs flyway.postgresql.transactional.lock=false.\n"
+	script := oneFile("V%s__safer.sql", header, "\n%s\n")(steps, next)[0]
+	return []File{script, {Name: script.Name + ".conf", Text: "executeInTransaction=false\nplaceholderReplacement=false\n"}}
 }

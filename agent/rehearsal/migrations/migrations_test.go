@@ -1,68 +1,163 @@
 package migrations
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/cockroachdb/datadriven"
+	"github.com/rogpeppe/go-internal/txtar"
+
+	"foreshadow/agent/postgres/ledger"
 	"foreshadow/forecast/risk"
+	"foreshadow/sql/sqlerr"
 )
 
-func TestReadOrdersFilesAndSkipsDownMigrations(t *testing.T) {
-	t.Parallel()
-	for tool, want := range map[string][]string{
-		"golang-migrate": {"1_init.up.sql", "2_a.up.sql", "10_b.up.sql"},
-		"flyway":         {"V1__init.sql", "V1.1__fix.sql", "V2__a.sql", "V10__b.sql", "R__views.sql"},
-		"diesel":         {"2025-01-01-120000_a/up.sql", "2025-11-02-080000_b/up.sql", "2026-01-01-000000_c/up.sql"},
-		"prisma":         {"20250101_a/migration.sql", "20260101_b/migration.sql"},
-	} {
-		dir := t.TempDir()
-		for _, name := range append(slices.Sorted(slices.Values(want)), "2_a.down.sql", "U2__a.sql", "README.md", "x/down.sql") {
-			if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755); err != nil {
-				t.Fatal(err)
-			}
-			if err := os.WriteFile(filepath.Join(dir, name), []byte("DROP TABLE t"), 0o600); err != nil {
-				t.Fatal(err)
-			}
-		}
+// histories is an instance with history tables.
+type histories map[string][]ledger.Entry
 
-		cases := map[string]int{"": 0, want[0]: 1}
-		if sub := filepath.Dir(want[0]); sub != "." {
-			cases[sub], cases[sub+"/"] = 1, 1
-		}
-		for after, from := range cases {
-			files, err := Read(dir, after)
+func (h histories) HistoryTables() ([]string, error) { return slices.Collect(maps.Keys(h)), nil }
+
+func (h histories) History(table string) ([]ledger.Entry, error) { return h[table], nil }
+
+// TestDirectories runs the files in testdata. The input of a command has files as in txtar, except that a name follows
+// "==". The lines before the first file describe history entries: table, key, name, checksum, and "earlier" or "failed",
+// separated by "|". The command read prints the script, and safer prints the files for the script in the file "safer".
+func TestDirectories(t *testing.T) {
+	t.Parallel()
+	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
+		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
+			dir := filepath.Join(t.TempDir(), "db")
+			o, safer := writeDirectory(t, dir, d)
+			plan, err := Read(o)
+			if err == nil {
+				err = plan.CheckSyntax(parseScript)
+			}
 			if err != nil {
-				t.Fatal(err)
+				e := sqlerr.From(err)
+				return strings.ReplaceAll(strings.TrimSpace(e.Code+" "+e.Message+"\n"+e.Hint), dir, "db")
 			}
-			var got []string
-			for _, f := range files {
-				got = append(got, relativePath(dir, f.Path))
+			if d.Cmd == "safer" {
+				return describeSafer(plan, safer)
 			}
-			if !slices.Equal(got, want[from:]) {
-				t.Errorf("%s: %v, want %v", tool, got, want[from:])
-			}
+			return strings.ReplaceAll(describe(plan, d.HasArg("remarks")), dir, "db")
+		})
+	})
+}
+
+var escapes = strings.NewReplacer("<CR>\n", "\r", "<CRLF>", "\r", "<BOM>", byteOrderMark, "<LATIN1>", "\xe9")
+
+func writeDirectory(t *testing.T, dir string, d *datadriven.TestData) (o Options, safer string) {
+	var input strings.Builder
+	for line := range strings.Lines(d.Input + "\n") {
+		if name, isName := strings.CutPrefix(line, "== "); isName {
+			line = "-- " + strings.TrimSpace(name) + " --\n"
 		}
+		input.WriteString(line)
+	}
+	archive := txtar.Parse([]byte(input.String()))
+
+	for _, f := range archive.Files {
+		if f.Name == "safer" {
+			safer = string(f.Data)
+			continue
+		}
+		writeFile(t, filepath.Join(dir, f.Name), escapes.Replace(string(f.Data)))
+	}
+
+	instance := histories{}
+	for line := range strings.Lines(string(archive.Comment)) {
+		fields := strings.Split(strings.TrimSpace(line)+"||||", "|")
+		instance[fields[0]] = append(instance[fields[0]], ledger.Entry{Key: fields[1], Name: fields[2], Checksum: fields[3],
+			Earlier: fields[4] == "earlier", Failed: fields[4] == "failed"})
+	}
+
+	o = Options{Instance: instance, Pending: d.HasArg("pending"), OutOfOrder: d.HasArg("out-of-order")}
+	var transactions string
+	d.MaybeScanArgs(t, "path", &o.Path)
+	d.MaybeScanArgs(t, "tool", &o.Tool)
+	d.MaybeScanArgs(t, "after", &o.After)
+	d.MaybeScanArgs(t, "transactions", &transactions)
+	o.Path = filepath.Join(dir, o.Path)
+	o.Transactions = map[string]Transactions{"on": PerFile, "off": Autocommit, "single": Single}[transactions]
+	return o, safer
+}
+
+func writeFile(t *testing.T, path, text string) {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
 	}
 }
 
-func TestJoinKeepsEachFilesTransactionModeAndLineNumbers(t *testing.T) {
-	t.Parallel()
-	files := []File{{Path: "1.sql", Text: "ALTER TABLE t ADD a int -- why"},
-		{Path: "2.sql", Text: "CREATE INDEX CONCURRENTLY ON t (a);"}}
-	script := Join(files, "")
-	if want := "BEGIN;\nALTER TABLE t ADD a int -- why\n;\nCOMMIT\n;\nCREATE INDEX CONCURRENTLY ON t (a);\n;\n"; script != want {
-		t.Errorf("Join = %q; want %q", script, want)
+// describe prints the tool with the statements that the agent would run, and the skipped files.
+func describe(plan *Plan, withRemarks bool) string {
+	var statements []string
+	if script, err := risk.Parse(plan.Script); err == nil {
+		for _, part := range script.Parts() {
+			statements = append(statements, strings.Join(strings.Fields(part.Text+" "+part.Data), " "))
+		}
+	} else if !plan.AllApplied {
+		statements = []string{"the script is invalid: " + err.Error()}
 	}
-	err := CheckSyntax([]File{{Path: "3.sql", Text: "DROP TABLE t;\nALTR TABLE t;"}}, parseScript)
-	if err == nil || !strings.HasPrefix(err.Error(), `3.sql:2: syntax error at or near "ALTR"`) {
-		t.Error(err)
+
+	lines := []string{strings.TrimSpace(plan.Tool + ": " + strings.Join(statements, "; "))}
+	if strings.Contains(plan.Script, "allow-loss") {
+		lines = append(lines, "allows a loss")
 	}
+	for _, s := range plan.Skipped {
+		lines = append(lines, s.File+": "+s.Reason)
+	}
+	if withRemarks {
+		lines = append(lines, plan.Remarks...)
+	}
+	return strings.Join(lines, "\n")
+}
+
+func describeSafer(plan *Plan, script string) string {
+	files, text := plan.Safer(script)
+	for _, f := range files {
+		text += "\n== " + f.Name + "\n" + strings.TrimSpace(strings.ReplaceAll(f.Text, "\n\n", "\n"))
+	}
+	return text
 }
 
 func parseScript(script string) error {
 	_, err := risk.Parse(script)
 	return err
+}
+
+func TestSymbolicLinksAreFollowed(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	writeFile(t, filepath.Join(dir, "shared/1_a.sql"), "DROP TABLE a")
+	writeFile(t, filepath.Join(dir, "other/2_b.sql"), "DROP TABLE b")
+	link := func(name, target string) {
+		if err := os.Symlink(target, filepath.Join(dir, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	link("db", "shared")
+	link("shared/2_more", "../other")
+	link("other/loop", "../shared")
+
+	o := Options{Path: filepath.Join(dir, "db"), Instance: histories{}}
+	plan, err := Read(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := describe(plan, false), "plain: BEGIN; DROP TABLE a; COMMIT; BEGIN; DROP TABLE b; COMMIT"; got != want {
+		t.Errorf("plan = %q, want %q", got, want)
+	}
+
+	link("shared/3_submodule", "../absent")
+	if _, err := Read(o); err == nil || !strings.Contains(err.Error(), "3_submodule") {
+		t.Errorf("with a dangling link: got %v, want an error that names it", err)
+	}
 }

@@ -1,92 +1,92 @@
 package migrations
 
 import (
-	"os"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 
-	"foreshadow/sql/sqlerr"
+	"github.com/BurntSushi/toml"
+	"github.com/magiconair/properties"
 )
 
-var (
-	settingLine = regexp.MustCompile(`^\s*([\w.-]+)\s*[=:]\s*(.*?)\s*$`)
-	settingPart = regexp.MustCompile(`^\s*\[([\w.]+)\]\s*$`)
-)
+// settingsDirectories returns where a tool's settings are searched, in increasing precedence. Tools read the working
+// directory, but that of a deployment may be the directory of the migrations or one of the two above it.
+func (r *reader) settingsDirectories() []string {
+	parent := filepath.Dir(r.Path)
+	if r.isSingle {
+		return []string{filepath.Dir(parent), parent, "."}
+	}
+	return []string{filepath.Dir(parent), parent, r.Path, "."}
+}
 
-// toolSettings reads a tool's settings from the named files in the working directory, in the migrations directory or up to two
-// levels above it. Flyway's keys are case-insensitive and are lowercased.
-func toolSettings(path string, names ...string) map[string]string {
-	out := map[string]string{}
-	for _, dir := range []string{filepath.Dir(filepath.Dir(path)), filepath.Dir(path), path, "."} {
+// readSettings merges those of the named files that exist in the directories.
+func readSettings(directories []string, names ...string) (map[string]string, error) {
+	merged := map[string]string{}
+	for _, directory := range directories {
 		for _, name := range names {
-			text, _ := ReadText(filepath.Join(dir, name)) // most directories have none
-			part := ""
-			for _, line := range strings.Split(text, "\n") {
-				if m := settingPart.FindStringSubmatch(line); m != nil {
-					part = m[1] + "."
-				} else if m := settingLine.FindStringSubmatch(line); m != nil {
-					key := part + m[1]
-					if !strings.HasPrefix(key, "parameter.") {
-						key = strings.ToLower(key)
-					}
-					out[key] = strings.Trim(m[2], `"'`)
-				}
+			settings, err := readSettingsFile(filepath.Join(directory, name))
+			if err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return nil, err
 			}
+			maps.Copy(merged, settings)
 		}
 	}
-	return out
+	return merged, nil
 }
 
-var (
-	changelog = regexp.MustCompile(`(?i)\.(xml|ya?ml|json)$`)
-	include   = regexp.MustCompile(`(?i)\binclude(All)?\b[^>]*?\b(?:file|path)["']?\s*[=:]\s*["']?([^"'\s,}>]+)`)
-	anyChange = regexp.MustCompile(`(?i)\bchangeSet\b`)
-)
+// readSettingsFile reads a file in TOML or in the format of Java's properties. Keys are lowercased, and those of nested
+// tables are joined with dots.
+func readSettingsFile(name string) (map[string]string, error) {
+	text, err := ReadText(name)
+	if err != nil {
+		return nil, err
+	}
 
-// includedOrder sorts files in the order of the Liquibase changelog that includes them, if the directory has one.
-func includedOrder(path string, files []File) ([]File, error) {
-	var logs []File
-	err := filepath.WalkDir(path, func(name string, d os.DirEntry, err error) error {
-		if err != nil || d.IsDir() || !changelog.MatchString(name) {
-			return err
-		}
-		text, err := ReadText(name)
-		if strings.Contains(text, "databaseChangeLog") {
-			logs = append(logs, File{Path: name, Text: text})
-		}
+	values := map[string]any{}
+	if filepath.Ext(name) == ".toml" {
+		err = toml.Unmarshal([]byte(text), &values)
+	} else {
+		err = unmarshalProperties(text, values)
+	}
+	if err != nil { // its text can quote a password
+		return nil, refuse(name, "the syntax of this settings file is invalid", "Correct the file.")
+	}
+
+	settings := map[string]string{}
+	flatten(settings, "", values)
+	return settings, nil
+}
+
+func unmarshalProperties(text string, values map[string]any) error {
+	loader := properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}
+	parsed, err := loader.LoadBytes([]byte(text))
+	if err != nil {
 		return err
-	})
-	if err != nil || len(logs) == 0 {
-		return files, err
 	}
-
-	if i := slices.IndexFunc(logs, func(l File) bool { return anyChange.MatchString(l.Text) }); i >= 0 {
-		return nil, notSQL(logs[i].Path)
+	for key, value := range parsed.Map() {
+		values[key] = strings.TrimSpace(value)
 	}
-	if len(logs) > 1 {
-		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "%s has several changelogs that include others", path).
-			WithHint("%s", toSQL[".xml"])
-	}
-	return included(logs[0], files)
+	return nil
 }
 
-// included returns the files that a changelog includes, in order.
-func included(log File, files []File) ([]File, error) {
-	var out []File
-	for _, m := range include.FindAllStringSubmatch(log.Text, -1) {
-		wanted := "/" + strings.Trim(filepath.ToSlash(filepath.Clean(strings.TrimPrefix(m[2], "classpath:"))), "/")
-		found := slices.DeleteFunc(slices.Clone(files), func(f File) bool {
-			at := "/" + filepath.ToSlash(f.Path)
-			return !strings.HasSuffix(at, wanted) && (m[1] == "" || !strings.Contains(at, wanted+"/"))
-		})
-		if len(found) == 0 {
-			return nil, sqlerr.New(sqlerr.FeatureNotSupported, "%s includes %s, which is not in the directory", log.Path,
-				m[2]).WithHint("Specify a directory that contains both.")
+// flatten adds the values of a table to settings. The elements of an array are joined with commas.
+func flatten(settings map[string]string, prefix string, table map[string]any) {
+	for key, value := range table {
+		key = prefix + strings.ToLower(key)
+		switch value := value.(type) {
+		case map[string]any:
+			flatten(settings, key+".", value)
+		case []any:
+			var elements []string
+			for _, element := range value {
+				elements = append(elements, fmt.Sprint(element))
+			}
+			settings[key] = strings.Join(elements, ",")
+		default:
+			settings[key] = fmt.Sprint(value)
 		}
-		slices.SortFunc(found, func(a, b File) int { return strings.Compare(a.Path, b.Path) })
-		out = append(out, found...)
 	}
-	return out, nil
 }

@@ -186,7 +186,7 @@ func (m *migration) statement(ctx context.Context, part, tries int) error {
 	}
 	m.steps = append(m.steps, judge.Step{Step: step})
 	m.partOf = append(m.partOf, part)
-	own := m.idleSession() && !p.Alone && !p.Code
+	own := m.idleSession() && !p.Alone && !p.Code && !p.NeedsBlock
 	if own {
 		if _, err := m.conn.Exec(ctx, "BEGIN"); err != nil {
 			return err

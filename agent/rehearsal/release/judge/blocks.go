@@ -185,12 +185,13 @@ func (j *judgment) adviseOnBlock(s Step) (advice, sql string) {
 		return "Change the rows in small batches, and commit after each batch.", ""
 	case s.Held > 2*s.Duration && s.Duration < rehearsal.Milliseconds(j.MaxBlock):
 		return "The lock is held until the transaction ends. Commit after this statement, and do the remaining work, " +
-			"such as a backfill, in separate short transactions.", ""
+			"such as a backfill, in separate short transactions. With most tools, that requires separate files.", ""
 	}
 
 	j.report.UnsafeStatement = s.Text
 	if len(j.Safer) == 0 { // for example, the table was created by an earlier step
 		return "Run this statement in a maintenance window, or fill a new column or table in batches and switch to it.", ""
 	}
-	return "Use these statements instead, outside a transaction block:", strings.Join(j.Safer, "\n")
+	return "Use these statements instead, and commit after each one. If your tool sends a file as one query, each " +
+		"needs a file of its own:", strings.Join(j.Safer, "\n")
 }

@@ -1,0 +1,176 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/postgres/ledger"
+	"foreshadow/agent/rehearsal/migrations"
+	"foreshadow/sql/parameter"
+	"foreshadow/sql/quote"
+	"foreshadow/sql/sqlerr"
+)
+
+// testMigrations tests the files of --migration.
+func (c testCommand) testMigrations(ctx context.Context) (*releaseReport, error) {
+	transactions, err := c.transactions()
+	if err != nil {
+		return nil, err
+	}
+	plan, err := migrations.Read(migrations.Options{Path: c.Migration, Tool: c.Tool, After: c.After, Pending: c.Pending,
+		OutOfOrder: c.OutOfOrder, Transactions: transactions, Instance: instanceHistory{ctx, c}})
+	if err != nil {
+		return nil, err
+	}
+
+	r := &releaseReport{Instance: c.Instance, Verdict: verdictPass, Reason: "the instance has all migrations already",
+		Steps: []releaseStep{}, Statements: []loadStatement{}}
+	if !plan.AllApplied {
+		if r, err = c.testPlan(ctx, plan); err != nil {
+			return nil, err
+		}
+	}
+	r.addPlan(plan)
+	return r, nil
+}
+
+// transactions returns the transactions that the flags ask for.
+func (c testCommand) transactions() (migrations.Transactions, error) {
+	given := c.With["transaction"]
+	switch {
+	case c.SingleTransaction && given != "":
+		return 0, sqlerr.New(sqlerr.InvalidParameterValue, "--single-transaction conflicts with parameter \"transaction\"").
+			WithHint("Give one of them.")
+	case c.SingleTransaction:
+		return migrations.Single, nil
+	case given == "" || strings.EqualFold(given, "auto"):
+		return migrations.AsTool, nil
+	}
+
+	var on bool
+	if parameter.Bool(given, "transaction", &on) != nil {
+		return 0, parameter.Invalid("transaction", given, "Give on, off or auto.")
+	}
+	if on {
+		return migrations.PerFile, nil
+	}
+	return migrations.Autocommit, nil
+}
+
+func (c testCommand) testPlan(ctx context.Context, plan *migrations.Plan) (*releaseReport, error) {
+	if err := c.checkSyntax(ctx, plan); err != nil {
+		return nil, err
+	}
+	conn, err := c.Dial(ctx, "", nil)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+
+	return readTestReport(ctx, conn, c.statement(plan))
+}
+
+// statement builds the TEST RELEASE statement.
+func (c testCommand) statement(plan *migrations.Plan) string {
+	with := maps.Collect(maps.All(c.With)) // unlike maps.Clone, never nil
+	if plan.HasTransactions {
+		with["transaction"] = "off"
+	} else if c.SingleTransaction {
+		with["transaction"] = "on"
+	}
+	return "TEST RELEASE " + quote.Literal(plan.Script) + c.clauses(with)
+}
+
+// instanceHistory reads the history tables of the tested instance.
+type instanceHistory struct {
+	ctx     context.Context
+	command testCommand
+}
+
+func (h instanceHistory) HistoryTables() (tables []string, err error) {
+	err = h.withConnection(func(conn *pgx.Conn) error {
+		return conn.QueryRow(h.ctx, `SELECT array_agg(name) FROM unnest($1::text[]) name WHERE to_regclass(name) IS NOT NULL`,
+			slices.Sorted(maps.Keys(ledger.Queries))).Scan(&tables)
+	})
+	if err != nil && !h.command.Pending {
+		// A test needs no right to connect to the instance. The files decide, and the report names the tool.
+		return nil, nil
+	}
+	return tables, err
+}
+
+func (h instanceHistory) History(table string) (entries []ledger.Entry, err error) {
+	err = h.withConnection(func(conn *pgx.Conn) (err error) {
+		entries, err = catalog.Rows[ledger.Entry](h.ctx, conn, ledger.Queries[table])
+		return err
+	})
+	return entries, err
+}
+
+func (h instanceHistory) withConnection(do func(*pgx.Conn) error) error {
+	conn, err := h.command.Dial(h.ctx, h.command.Instance, nil)
+	if err != nil {
+		return err
+	}
+	defer conn.Close(context.WithoutCancel(h.ctx))
+	return do(conn)
+}
+
+// addPlan names the tool and the skipped files, and rewrites a safer script for the tool.
+func (r *releaseReport) addPlan(plan *migrations.Plan) {
+	r.Tool = plan.Tool
+	r.Skipped = plan.Skipped
+	for _, remark := range slices.Concat(plan.Remarks, summarizeSkipped(plan.Skipped)) {
+		r.Steps = append(r.Steps, releaseStep{Phase: phaseDetail, Detail: &remark})
+	}
+
+	for i, step := range r.Steps {
+		if step.Phase != phaseAdvice {
+			continue
+		}
+		files, advice := plan.Safer(value(step.Statement))
+		if advice != "" {
+			r.Steps[i].Detail = &advice
+		}
+		if len(files) > 0 {
+			r.Steps[i].Statement = new(listFiles(files))
+			r.SaferFiles = append(r.SaferFiles, files...)
+		}
+	}
+}
+
+// listFiles prints each file after its name. The names are not comments, so that the whole cannot run as one file.
+func listFiles(files []migrations.File) string {
+	var texts []string
+	for _, f := range files {
+		texts = append(texts, "==> "+f.Name+" <==\n"+f.Text)
+	}
+	return strings.TrimSpace(strings.Join(texts, "\n"))
+}
+
+// maxSkippedNames is the number of files that a remark names for each reason. JSON lists all.
+const maxSkippedNames = 5
+
+// summarizeSkipped returns one remark for each reason. It names the last files, because these are the newest.
+func summarizeSkipped(skipped []migrations.Skipped) (remarks []string) {
+	names := map[string][]string{}
+	for _, s := range skipped {
+		names[s.Reason] = append(names[s.Reason], s.File)
+	}
+
+	for _, reason := range slices.Sorted(maps.Keys(names)) {
+		omitted := max(0, len(names[reason])-maxSkippedNames)
+		remark := fmt.Sprintf("skipped (%s): %s", reason, strings.Join(names[reason][omitted:], ", "))
+		if omitted > 0 {
+			remark += fmt.Sprintf(", and %d earlier ones, which --format json lists", omitted)
+		}
+		remarks = append(remarks, remark)
+	}
+	return remarks
+}

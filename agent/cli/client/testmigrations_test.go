@@ -1,0 +1,77 @@
+package client
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"foreshadow/agent/rehearsal/migrations"
+)
+
+// readPlan reads files with the tool and the transactions of a command.
+func readPlan(t *testing.T, c testCommand, files map[string]string) *migrations.Plan {
+	t.Helper()
+	dir := t.TempDir()
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	transactions, err := c.transactions()
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan, err := migrations.Read(migrations.Options{Path: dir, Tool: c.Tool, Transactions: transactions})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return plan
+}
+
+func TestSingleTransactionJoinsFilesAndRejectsConflicts(t *testing.T) {
+	t.Parallel()
+	c := testCommand{Instance: "next", Tool: "plain", SingleTransaction: true}
+	for want, files := range map[string]map[string]string{
+		`TEST RELEASE 'DROP TABLE a' ON "next" WITH ("transaction" = 'on')`: {"1.sql": "DROP TABLE a"},
+		"TEST RELEASE 'BEGIN;\nDROP TABLE a\n;\nDROP TABLE b\n;\nCOMMIT;\n' ON \"next\" WITH (\"transaction\" = 'off')": {
+			"1.sql": "DROP TABLE a", "2.sql": "DROP TABLE b"},
+	} {
+		if got := c.statement(readPlan(t, c, files)); got != want {
+			t.Errorf("statement = %q, want %q", got, want)
+		}
+	}
+
+	c.With = map[string]string{"transaction": "off"}
+	if _, err := c.transactions(); err == nil {
+		t.Error("conflicting options are accepted")
+	}
+}
+
+func TestReportNamesToolAndSkippedFilesAndSplitsAdvice(t *testing.T) {
+	t.Parallel()
+	files := map[string]string{"8_a.up.sql": "DROP TABLE a"}
+	for version := range 7 {
+		files[fmt.Sprint(version, "_a.down.sql")] = ""
+	}
+	r := releaseReport{Steps: []releaseStep{{Phase: phaseAdvice, Detail: new("Use:"), Statement: new("VACUUM a;\nVACUUM b;")}}}
+	r.addPlan(readPlan(t, testCommand{Tool: "golang-migrate"}, files))
+
+	for format, wanted := range map[string][]string{
+		"text": {"migration tool: golang-migrate", "==> 9_safer.up.sql <==\nVACUUM a;\n\n==> 10_safer.up.sql <==\nVACUUM b;",
+			"skipped (down migration): 2_a.down.sql, ", "6_a.down.sql, and 2 earlier ones"},
+		"json": {`"tool": "golang-migrate"`, `"file": "0_a.down.sql"`, `"name": "10_safer.up.sql"`},
+	} {
+		var out strings.Builder
+		if err := r.print(&out, format); err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range wanted {
+			if !strings.Contains(out.String(), want) {
+				t.Errorf("%q is missing in\n%s", want, &out)
+			}
+		}
+	}
+}

@@ -1,0 +1,56 @@
+package migrations
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var dbmate = &tool{
+	name:          "dbmate",
+	rule:          "it sends each up section as one query, which holds its locks until the end, also with transaction:false",
+	marks:         contentMatches(`--\s*migrate:(up|down)\b`),
+	identify:      identifyDbmate,
+	compare:       byName,
+	history:       "schema_migrations",
+	hasTextKeys:   true,
+	parse:         parseDbmate,
+	afterCommit:   reportsError,
+	write:         fileForEachStep("%s_safer.sql", "-- migrate:up transaction:false\n%s\n\n-- migrate:down\n"),
+	howToRunAlone: "give it a file of its own that begins with -- migrate:up transaction:false",
+}
+
+var (
+	dbmateName   = regexp.MustCompile(`^(\d+).*\.sql$`)
+	dbmateMarker = regexp.MustCompile(`(?m)^--[ \t]*migrate:(up|down)([ \t\r].*)?$`)
+	lineComments = regexp.MustCompile(`(?m)^\s*--.*$`)
+)
+
+func identifyDbmate(f *file) *migration {
+	match := dbmateName.FindStringSubmatch(f.base())
+	if match == nil {
+		return nil
+	}
+	return &migration{key: match[1], version: parseVersion(match[1])}
+}
+
+// parseDbmate returns the up section. dbmate accepts several, but then fails to record the file's version twice.
+func parseDbmate(_ *reader, m *migration, text string) ([]unit, error) {
+	markers := dbmateMarker.FindAllStringSubmatchIndex(text, -1)
+	direction := func(marker []int) string { return text[marker[2]:marker[3]] }
+	if len(markers) != 2 || direction(markers[0]) != "up" || direction(markers[1]) != "down" {
+		return nil, refuse(m.path, "dbmate needs one up section that is followed by one down section",
+			"Write the lines -- migrate:up and -- migrate:down, in lower case and without indentation.")
+	}
+
+	up := markers[0]
+	head := text[:up[0]]
+	if strings.TrimSpace(lineComments.ReplaceAllString(head, "")) != "" {
+		return nil, refuse(m.at(text, 0), "a statement precedes the up section of the migration",
+			"Move it into that section. Only comments that begin with -- may precede it.")
+	}
+
+	isBare := slices.Contains(strings.Fields(text[up[3]:up[1]]), "transaction:false")
+	return []unit{{queries: []string{text[up[0]:markers[1][0]]}, line: strings.Count(head, "\n"), comments: ownComments(head),
+		transaction: !isBare, forbidsTransaction: isBare}}, nil
+}

@@ -1,0 +1,61 @@
+package migrations
+
+import (
+	"errors"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"strings"
+)
+
+var diesel = &tool{
+	name:          "diesel",
+	rule:          "it sends each file as one query, which holds its locks until the end, also without its transaction",
+	marks:         func(f *file) bool { m := identifyDiesel(f); return m != nil && m.version != nil },
+	layout:        nested,
+	identify:      identifyDiesel,
+	compare:       byKey,
+	history:       "__diesel_schema_migrations",
+	hasTextKeys:   true,
+	parse:         parseDiesel,
+	write:         writeDiesel,
+	howToRunAlone: "give it a migration of its own, with run_in_transaction = false in metadata.toml",
+}
+
+func identifyDiesel(f *file) *migration {
+	if f.base() != "up.sql" {
+		return nil
+	}
+	prefix, _, _ := strings.Cut(filepath.Base(f.directory()), "_")
+	return &migration{key: strings.ReplaceAll(prefix, "-", ""), version: parseVersion(prefix)}
+}
+
+func parseDiesel(_ *reader, m *migration, text string) ([]unit, error) {
+	if !hasStatement(text) {
+		return nil, refuse(m.path, "Diesel fails on a migration without a statement", "Remove it, or add SELECT 1.")
+	}
+
+	name := filepath.Join(m.directory(), "metadata.toml")
+	settings, err := readSettingsFile(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return []unit{{queries: []string{text}, transaction: true}}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	value := settings["run_in_transaction"]
+	if value != "true" && value != "false" {
+		return nil, refuse(name, "the file does not say whether the migration runs in a transaction",
+			"Set run_in_transaction to true or false.")
+	}
+	return []unit{{queries: []string{text}, transaction: value == "true", forbidsTransaction: value == "false"}}, nil
+}
+
+func writeDiesel(steps []string, next func() string) (files []File) {
+	for _, f := range fileForEachStep("%s_safer/up.sql", "%s\n")(steps, next) {
+		metadata := File{Name: path.Join(path.Dir(f.Name), "metadata.toml"), Text: "run_in_transaction = false\n"}
+		files = append(files, f, metadata)
+	}
+	return files
+}

@@ -1,0 +1,32 @@
+package migrations
+
+import (
+	"strconv"
+
+	"github.com/golang-migrate/migrate/v4/source"
+)
+
+var golangMigrate = &tool{
+	name:        "golang-migrate",
+	rule:        "it sends each file as one query, which holds its locks until the end of the file",
+	marks:       func(f *file) bool { return f.isSQL() && identifyGolangMigrate(f) != nil },
+	isAmbiguous: true,
+	identify:    identifyGolangMigrate,
+	compare:     byVersion,
+	history:     "schema_migrations",
+	parse: func(_ *reader, _ *migration, text string) ([]unit, error) {
+		return []unit{{queries: []string{text}}}, nil
+	},
+	write:         fileForEachStep("%s_safer.up.sql", "%s\n"),
+	howToRunAlone: "give it a file of its own",
+}
+
+func identifyGolangMigrate(f *file) *migration {
+	parsed, err := source.Parse(f.base())
+	if err != nil || parsed.Direction != source.Up {
+		return nil
+	}
+
+	key := strconv.FormatUint(uint64(parsed.Version), 10)
+	return &migration{key: key, version: parseVersion(key)}
+}

@@ -1,0 +1,132 @@
+package migrations
+
+import (
+	"regexp"
+	"strings"
+)
+
+var goose = &tool{
+	name:          "goose",
+	rule:          "it runs each file in one transaction, unless the file says NO TRANSACTION",
+	marks:         contentMatches(`--\s*\+goose\b`),
+	identify:      identifyGoose,
+	compare:       byVersion,
+	history:       "goose_db_version",
+	requireOrder:  true,
+	parse:         parseGoose,
+	write:         oneFile("%s_safer.sql", "-- +goose NO TRANSACTION\n-- +goose Up\n", gooseStep),
+	howToRunAlone: "add -- +goose NO TRANSACTION, and keep the statement apart from others",
+}
+
+const gooseStep = "\n-- +goose StatementBegin\n%s\n-- +goose StatementEnd\n"
+
+var (
+	gooseName = numbered(`^(0*[1-9]\d*)_.*\.sql$`)
+	// trailingComment matches the rest of a line from the first word that begins with two dashes, even within a string.
+	trailingComment = regexp.MustCompile(`(^|\s)--.*`)
+)
+
+func identifyGoose(f *file) *migration {
+	m := gooseName(f)
+	if m == nil && strings.HasSuffix(f.path, ".sql") {
+		return misnamed(f, "goose")
+	}
+	return m
+}
+
+// misnamed returns a migration that stops the test, for a tool that rejects a directory with such a file.
+func misnamed(f *file, tool string) *migration {
+	return &migration{key: f.base(), isMisnamed: true, refusal: refuse(f.path, tool+" rejects the name of this file",
+		"Begin it with a version number and an underscore, or move the file out of the directory.")}
+}
+
+// gooseParser splits a file by lines, as goose does. The parser of goose itself is an internal package.
+type gooseParser struct {
+	unit
+	section string // empty, up or down
+	inBlock bool   // between StatementBegin and StatementEnd
+	query   strings.Builder
+}
+
+func parseGoose(_ *reader, m *migration, text string) ([]unit, error) {
+	const hint = "Correct the file as the documentation of goose describes."
+	p := &gooseParser{}
+	offset := 0
+	for line := range strings.Lines(text) {
+		if problem := p.readLine(strings.TrimSuffix(strings.TrimSuffix(line, "\n"), "\r")); problem == gooseSubstitutes {
+			return nil, refuse(m.at(text, offset), problem, hintCommand)
+		} else if problem != "" {
+			return nil, refuse(m.at(text, offset), problem, hint)
+		}
+		offset += len(line)
+	}
+
+	if p.section == "" {
+		return nil, refuse(m.path, "goose finds no up section", hint)
+	}
+	if p.inBlock || p.hasQuery() {
+		return nil, refuse(m.path, "the last statement lacks a semicolon or StatementEnd", hint)
+	}
+	p.transaction = !p.forbidsTransaction
+	p.comments = ownComments(text)
+	return []unit{p.unit}, nil
+}
+
+const gooseSubstitutes = "goose substitutes environment variables here"
+
+// readLine returns a description of the problem if goose would reject the line.
+func (p *gooseParser) readLine(line string) (problem string) {
+	trimmed := strings.TrimSpace(line)
+	isComment := strings.HasPrefix(trimmed, "--")
+	switch {
+	case isComment && strings.Contains(line, "+goose"):
+		return p.readAnnotation(line)
+	case p.section == "down", !p.hasQuery() && (isComment || trimmed == ""):
+		return ""
+	case p.section == "":
+		return "a statement precedes the up section of the migration"
+	}
+
+	p.query.WriteString(line + "\n")
+	if !p.inBlock && strings.HasSuffix(strings.TrimSpace(trailingComment.ReplaceAllString(line, "")), ";") {
+		p.endQuery()
+	}
+	return ""
+}
+
+func (p *gooseParser) readAnnotation(line string) (problem string) {
+	if !strings.HasPrefix(line, "--") {
+		return "goose rejects an indented annotation"
+	}
+
+	annotation := strings.Replace(strings.ReplaceAll(line, "--", ""), "+goose", "", 1)
+	switch annotation = strings.ToLower(strings.TrimSpace(annotation)); {
+	case annotation == "up" && p.section == "":
+		p.section = annotation
+	case annotation == "down" && p.hasQuery():
+		return "the preceding statement lacks a semicolon or StatementEnd"
+	case annotation == "down" && p.section == "up" && !p.inBlock:
+		p.section = annotation
+	case annotation == "statementbegin" && p.section != "" && !p.inBlock:
+		p.inBlock = true
+	case annotation == "statementend" && p.inBlock:
+		p.inBlock = false
+		p.endQuery()
+	case annotation == "no transaction":
+		p.forbidsTransaction = true
+	case annotation == "envsub on" && p.section != "down":
+		return gooseSubstitutes
+	case annotation != "envsub on" && annotation != "envsub off":
+		return "goose does not accept this annotation here"
+	}
+	return ""
+}
+
+func (p *gooseParser) hasQuery() bool { return p.query.Len() > 0 }
+
+func (p *gooseParser) endQuery() {
+	if p.hasQuery() {
+		p.queries = append(p.queries, p.query.String())
+		p.query.Reset()
+	}
+}

@@ -1,0 +1,254 @@
+package migrations
+
+import (
+	"cmp"
+	"crypto/md5"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/postgres/ledger"
+)
+
+var liquibase = &tool{
+	name:          "liquibase",
+	rule:          "it runs each changeset in one transaction, unless that says runInTransaction:false",
+	marks:         func(f *file) bool { return isFormattedSQL(f) || isChangelog(f) },
+	layout:        recursive,
+	identify:      identifyLiquibase,
+	compare:       byName,
+	open:          openLiquibase,
+	arrange:       listChangesets,
+	history:       "databasechangelog",
+	hasTextKeys:   true,
+	verify:        verifyLiquibase,
+	readsBOM:      true,
+	parse:         parseChangeset,
+	afterCommit:   beginsAgain,
+	write:         writeLiquibase,
+	howToRunAlone: "give it a changeset of its own with runInTransaction:false",
+}
+
+// changeset is a part of a file of formatted SQL, or a whole file of plain SQL.
+type changeset struct {
+	id         string            // author:id
+	line       int               // the number of lines that precede it
+	sql        string            // without the directives, and with the values of properties
+	attributes map[string]string // by their names in lower case
+}
+
+func (c *changeset) isEnabled(attribute string, byDefault bool) bool {
+	value, isSet := c.attributes[attribute]
+	return strings.EqualFold(value, "true") || !isSet && byDefault
+}
+
+// These patterns match the lines of formatted SQL.
+var (
+	formattedHeader = regexp.MustCompile(`(?i)^\s*--\s*liquibase\s*formatted.*`)
+	changesetLine   = regexp.MustCompile(`(?i)^\s*--\s*changeset\s+("[^"]+"|[^:]+):("[^"]+"|\S+)(.*)`)
+	propertyLine    = regexp.MustCompile(`(?i)^\s*--\s*property\s+name:\s*(\S+)\s+value:\s*(\S+)\s*$`)
+	validChecksum   = regexp.MustCompile(`(?i)^--\s*validCheckSum:? (.*)`)
+	omittedLine     = regexp.MustCompile(`(?i)^--\s*comment:? |^\s*--\s*rollback `)
+	rollbackBlock   = regexp.MustCompile(`(?i)^\s*/\*\s*liquibase\s*rollback\s*$`)
+	// otherDirective matches the directives that are not supported, and those that Liquibase rejects as misspelled.
+	otherDirective = regexp.MustCompile(`(?i)^\s*--\s*(changeset|property\s|preconditions?\b|ignore(Lines)?:|` +
+		`include(All)?\s+\w+:|liquibase\s*formatted)|^--\s*comments\b`)
+
+	attribute = regexp.MustCompile(`(\w+):("[^"]*"|\S*)`)
+)
+
+func isFormattedSQL(f *file) bool {
+	text, _ := decodeText(f.path, f.content) // the error is reported when the file is split
+	return formattedHeader.MatchString(text)
+}
+
+func identifyLiquibase(f *file) *migration {
+	if !f.isSQL() {
+		return nil
+	}
+	return &migration{}
+}
+
+func openLiquibase(r *reader) (err error) {
+	r.settings, err = readSettings(r.settingsDirectories(), "liquibase.properties")
+	return err
+}
+
+// splitChangesets returns the changesets of a file that apply to PostgreSQL. It adds the file's properties to r.settings.
+func (r *reader) splitChangesets(f *file) (all []*migration, err error) {
+	text, err := decodeText(f.path, f.content)
+	if err != nil {
+		return nil, err
+	}
+	if !formattedHeader.MatchString(text) {
+		attributes := map[string]string{"splitstatements": "false", "stripcomments": "false"}
+		return []*migration{newChangeset(f, &changeset{id: "includeAll:raw", sql: text, attributes: attributes})}, nil
+	}
+
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
+	header := formattedHeader.FindString(text)
+	lines := strings.Split(text, "\n")
+	var body []string
+	var current *migration
+	closeChangeset := func() {
+		if current != nil {
+			current.changeset.sql = r.expandProperties(strings.Join(body, "\n"))
+			all = append(all, current)
+		}
+		body = nil
+	}
+
+	inRollback := false
+	for i := strings.Count(header, "\n") + 1; i < len(lines); i++ {
+		line := lines[i]
+		place := fmt.Sprintf("%s:%d", f.path, i+1)
+		name, property, checksum := changesetLine.FindStringSubmatch(line), propertyLine.FindStringSubmatch(line),
+			validChecksum.FindStringSubmatch(line)
+
+		switch {
+		case inRollback || rollbackBlock.MatchString(line):
+			inRollback = !strings.HasSuffix(strings.TrimSpace(line), "*/")
+		case name != nil:
+			closeChangeset()
+			id := r.expandProperties(strings.Trim(name[1], `"`) + ":" + strings.Trim(name[2], `"`))
+			current = newChangeset(f, &changeset{id: id, line: i, attributes: parseAttributes(header + r.expandProperties(name[3]))})
+		case property != nil:
+			key := "parameter." + strings.ToLower(property[1])
+			r.settings[key] = cmp.Or(r.settings[key], property[2]) // the first definition counts
+		case current == nil && (otherDirective.MatchString(line) || hasStatement(line) && hasStatement(strings.Join(lines[:i+1], "\n"))):
+			return nil, refuse(place, "this precedes the first changeset, or is not supported", "Write --changeset author:id first. "+hintCommand)
+		case current == nil || omittedLine.MatchString(line):
+		case checksum != nil:
+			current.changeset.attributes["validchecksum"] += " " + checksum[1]
+		case otherDirective.MatchString(line):
+			current.refusal = refuse(place, "this directive of Liquibase is misspelled or not supported", hintCommand)
+			if changesetWord.MatchString(line) { // the following statements would be hidden in an applied changeset
+				return nil, current.refusal
+			}
+		default:
+			body = append(body, line)
+		}
+	}
+	closeChangeset()
+	return all, nil
+}
+
+var changesetWord = regexp.MustCompile(`(?i)^\s*--\s*(changeset|include|ignore)`)
+
+func parseAttributes(text string) map[string]string {
+	attributes := map[string]string{}
+	for _, match := range attribute.FindAllStringSubmatch(text, -1) {
+		attributes[strings.ToLower(match[1])] = match[2]
+	}
+	return attributes
+}
+
+func newChangeset(f *file, c *changeset) *migration {
+	path := cmp.Or(normalizeChangelogPath(c.attributes["logicalfilepath"]), f.relative)
+	return &migration{file: f, changeset: c, name: f.relative + "::" + c.id, key: path + "::" + c.id}
+}
+
+// findChangeset returns the entry of a changeset, given those of its id. An entry's path is relative to a directory that
+// is not known, so the entry whose path has the longest end in common with the file's is taken.
+func findChangeset(m *migration, entries []ledger.Entry) (best ledger.Entry, found bool) {
+	own := strings.Split(cmp.Or(normalizeChangelogPath(m.changeset.attributes["logicalfilepath"]), filepath.ToSlash(m.path)), "/")
+	longest := 0
+	for _, e := range entries {
+		recorded := strings.Split(normalizeChangelogPath(e.Name), "/")
+		common := 0
+		for common < min(len(own), len(recorded)) && own[len(own)-1-common] == recorded[len(recorded)-1-common] {
+			common++
+		}
+
+		// Within Options.Path, the paths must agree.
+		isSameFile := common >= min(len(recorded), strings.Count(m.relative, "/")+1, len(own))
+		if isSameFile && common > longest {
+			best, longest = e, common
+		}
+	}
+	return best, longest > 0
+}
+
+// expandProperties replaces the properties that have a value. As in Liquibase, the environment takes precedence.
+func (r *reader) expandProperties(text string) string {
+	return placeholder.ReplaceAllStringFunc(text, func(p string) string {
+		name := strings.TrimSpace(p[2 : len(p)-1])
+		return cmp.Or(os.Getenv(name), r.settings["parameter."+strings.ToLower(name)], p)
+	})
+}
+
+// forPostgres reports whether a dbms list such as "postgresql,h2" or "!oracle" includes PostgreSQL.
+func forPostgres(dbms string) bool {
+	names := strings.FieldsFunc(strings.ToLower(dbms), func(r rune) bool { return r == ',' || r == '"' })
+	if slices.Contains(names, "all") {
+		return true
+	}
+	hasPositive := slices.ContainsFunc(names, func(name string) bool { return !strings.HasPrefix(name, "!") })
+	return !slices.Contains(names, "!postgresql") && (!hasPositive || slices.Contains(names, "postgresql"))
+}
+
+var sqlWhitespace = strings.NewReplacer(" ", "", "\t", "", "\r", "", "\n", "")
+
+// verifyLiquibase compares checksums of version 9, which Liquibase has written since 4.22.
+func verifyLiquibase(_ *reader, m *migration, e ledger.Entry) (state, error) {
+	c := m.changeset
+	result := unverified
+	if strings.HasPrefix(e.Checksum, "9:") {
+		inner := md5.Sum([]byte(sqlWhitespace.Replace(c.sql)))
+		result = compareChecksum(e, fmt.Sprintf("9:%x", md5.Sum(fmt.Appendf(nil, "9:%x:", inner))))
+	}
+
+	switch {
+	case c.isEnabled("runalways", false), c.isEnabled("runonchange", false) && result != unchanged:
+		return runsAgain, nil
+	case result == edited && (c.attributes["validchecksum"] != "" || placeholder.MatchString(c.sql)):
+		return unverified, nil // a deployment may supply further properties
+	}
+	return result, nil
+}
+
+func parseChangeset(r *reader, m *migration, _ string) ([]unit, error) {
+	c := m.changeset
+	place := fmt.Sprintf("%s:%d", m.path, c.line+1)
+	filters := c.attributes["context"] + c.attributes["contextfilter"] + c.attributes["labels"]
+	switch {
+	case !c.isEnabled("failonerror", true) || c.attributes["runwith"] != "":
+		return nil, refuse(place, "the attributes failOnError and runWith are not supported", hintCommand)
+	case strings.Contains(filters, "@") || filters != "" && r.filtersChangesets():
+		return nil, refuse(place, "whether this changeset runs depends on contexts or labels", hintCommand)
+	case strings.TrimSpace(c.sql) == "":
+		return nil, refuse(place, "Liquibase rejects an empty changeset", "Remove it.")
+	case strings.ContainsAny(c.attributes["enddelimiter"], `\"`):
+		return nil, refuse(place, "an endDelimiter that is quoted or has a backslash is not supported", hintCommand)
+	}
+
+	isBare := !c.isEnabled("runintransaction", true)
+	return []unit{{queries: c.split(), line: c.line, comments: ownComments(c.sql), transaction: !isBare, forbidsTransaction: isBare}}, nil
+}
+
+// filtersChangesets reports whether the settings select contexts or labels.
+func (r *reader) filtersChangesets() bool {
+	isFilter := func(name string) bool { return strings.Contains(name, "context") || strings.Contains(name, "label") }
+	for key := range r.settings {
+		if isFilter(key) && !strings.HasPrefix(key, "parameter.") {
+			return true
+		}
+	}
+	return slices.ContainsFunc(os.Environ(), func(variable string) bool {
+		name, _, _ := strings.Cut(strings.ToLower(variable), "=")
+		return strings.HasPrefix(name, "liquibase_") && isFilter(name)
+	})
+}
+
+func writeLiquibase(steps []string, next func() string) []File {
+	version := next()
+	text := "--liquibase formatted sql\n"
+	for i, step := range steps {
+		text += fmt.Sprintf("\n--changeset foreshadow:%s-%d runInTransaction:false splitStatements:false stripComments:false\n%s\n",
+			version, i+1, step)
+	}
+	return []File{{Name: version + "_safer.sql", Text: text}}
+}

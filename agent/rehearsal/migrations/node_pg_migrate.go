@@ -1,0 +1,67 @@
+package migrations
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+var nodePgMigrate = &tool{
+	name:        "node-pg-migrate",
+	rule:        "it runs all pending files in one transaction",
+	marks:       contentMatches(`--[\s-]*(up|down)\s+migration`),
+	isAmbiguous: true,
+	isAnonymous: true,
+	identify:    identifyNodePgMigrate,
+	compare:     byVersion,
+	open: func(r *reader) error {
+		r.runsAtOnce = true
+		return nil
+	},
+	history:       "pgmigrations",
+	hasTextKeys:   true,
+	requireOrder:  true,
+	parse:         parseNodePgMigrate,
+	howToRunAlone: "use a JavaScript migration that calls pgm.noTransaction()",
+}
+
+var (
+	nodeUpMarker   = regexp.MustCompile(`(?im)^\s*--[\s-]*up\s+migration`)
+	nodeDownMarker = regexp.MustCompile(`(?im)^\s*--[\s-]*down\s+migration`)
+)
+
+func identifyNodePgMigrate(f *file) *migration {
+	if !f.isSQL() {
+		return nil
+	}
+	v := parseVersion(leadingNumber.FindString(f.base()))
+	if v == nil {
+		return misnamed(f, "node-pg-migrate")
+	}
+	return &migration{key: strings.TrimSuffix(f.base(), filepath.Ext(f.path)), version: v}
+}
+
+// parseNodePgMigrate returns the up section, which may follow the down section. Without markers, it is the whole file.
+func parseNodePgMigrate(_ *reader, m *migration, text string) ([]unit, error) {
+	up := nodeUpMarker.FindStringIndex(text)
+	down := nodeDownMarker.FindStringIndex(text)
+	if up == nil && down != nil {
+		return nil, refuse(m.at(text, down[1]), "node-pg-migrate would run this down section too",
+			"Begin the file with the line -- Up Migration.")
+	}
+	if up == nil {
+		return []unit{{queries: []string{text}}}, nil
+	}
+
+	head := text[:up[0]]
+	section := text[up[0]:]
+	if down != nil && down[0] > up[0] {
+		section = text[up[0]:down[0]]
+	} else if down != nil {
+		head = text[:down[0]]
+	}
+	if hasStatement(head) {
+		return nil, refuse(m.at(text, 0), "a statement precedes the up section of the migration", "Move it into that section.")
+	}
+	return []unit{{queries: []string{section}, line: strings.Count(text[:up[0]], "\n"), comments: ownComments(head)}}, nil
+}

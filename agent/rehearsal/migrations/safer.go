@@ -1,0 +1,98 @@
+package migrations
+
+import (
+	"fmt"
+	"math/big"
+	"regexp"
+	"strings"
+
+	"foreshadow/sql/lexer"
+)
+
+// File is a migration that the report proposes.
+type File struct {
+	Name string `json:"name"` // relative to the directory of the migrations
+	Text string `json:"text"`
+}
+
+// Safer rewrites a script whose statements must commit separately as migrations of the plan's tool. The advice says how
+// to use them. If the script can be used as it is, or the tool cannot run it, there are no files.
+func (p *Plan) Safer(script string) (files []File, advice string) {
+	steps := splitSteps(script)
+	switch {
+	case p.tool == plain || len(steps) == 0:
+		return nil, ""
+	case p.tool.write == nil:
+		return nil, "Use these statements instead, and commit after each one. " + p.tool.name +
+			" cannot do that with SQL files, so " + p.tool.howToRunAlone + ", or use psql:"
+	}
+
+	files = p.tool.write(steps, p.newVersions(len(steps)))
+	return files, "Remove the statement, and add the following for " + p.tool.name + ", which commits each step separately. " +
+		"Do not join files, and put statements that need the result after them:"
+}
+
+// splitSteps splits a script into the parts that must be sent separately: a statement, a transaction block, or a series
+// of SET statements. Comments stay with the statement that follows.
+func splitSteps(script string) (steps []string) {
+	inBlock, wasSetting := false, false
+	for _, p := range splitQuery(script) {
+		outline := lexer.Outline(p.statement)
+		isSetting := strings.HasPrefix(outline, "set ") || strings.HasPrefix(outline, "reset ")
+		continues := inBlock || isSetting && wasSetting || p.isEmpty()
+
+		switch {
+		case len(steps) > 0 && continues:
+			steps[len(steps)-1] += p.before + p.statement
+		case !p.isEmpty():
+			steps = append(steps, strings.TrimSpace(p.before+p.statement))
+		}
+
+		wasSetting = isSetting
+		if control := lexer.TransactionControl(p.statement); control == lexer.Begins || control == lexer.Ends {
+			inBlock = control == lexer.Begins
+		}
+	}
+	return steps
+}
+
+var lastNumber = regexp.MustCompile(`^[Vv]?(.*?)(\d+)$`)
+
+// newVersions returns a function that yields up to count versions after the last one. It counts up the last number,
+// and keeps its width.
+func (p *Plan) newVersions(count int) func() string {
+	match := lastNumber.FindStringSubmatch(p.lastVersion)
+	width := len(match[2])
+	number, _ := new(big.Int).SetString(match[2], 10)
+
+	// If the tool sorts names as text, 10 would precede 9, so the new versions get further digits instead.
+	if highest := new(big.Int).Add(number, big.NewInt(int64(count))); p.tool.hasTextKeys && len(highest.String()) > width {
+		number.Add(number, big.NewInt(1))
+		number.Mul(number, big.NewInt(1000))
+	}
+	return func() string {
+		number.Add(number, big.NewInt(1))
+		return fmt.Sprintf("%s%0*d", match[1], width, number)
+	}
+}
+
+// fileForEachStep returns a tool's write that formats a name with a version and a text with a step.
+func fileForEachStep(name, text string) func([]string, func() string) []File {
+	return func(steps []string, next func() string) (files []File) {
+		for _, step := range steps {
+			files = append(files, File{Name: fmt.Sprintf(name, next()), Text: fmt.Sprintf(text, step)})
+		}
+		return files
+	}
+}
+
+// oneFile returns a tool's write that formats all steps into one file, after a header.
+func oneFile(name, header, stepFormat string) func([]string, func() string) []File {
+	return func(steps []string, next func() string) []File {
+		text := header
+		for _, step := range steps {
+			text += fmt.Sprintf(stepFormat, step)
+		}
+		return []File{{Name: fmt.Sprintf(name, next()), Text: text}}
+	}
+}

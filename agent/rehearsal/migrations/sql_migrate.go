@@ -1,0 +1,70 @@
+package migrations
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/rubenv/sql-migrate/sqlparse"
+
+	"foreshadow/sql/lexer"
+)
+
+var sqlMigrate = &tool{
+	name:          "sql-migrate",
+	rule:          "it runs each file in one transaction, unless the file says notransaction",
+	marks:         contentMatches(`--\s*\+migrate\b`),
+	identify:      identifySQLMigrate,
+	compare:       byVersion,
+	history:       "gorp_migrations",
+	hasTextKeys:   true,
+	parse:         parseSQLMigrate,
+	afterCommit:   reportsError,
+	write:         oneFile("%s_safer.sql", "-- +migrate Up notransaction\n", sqlMigrateStep),
+	howToRunAlone: "write -- +migrate Up notransaction, and keep the statement apart from others",
+}
+
+const sqlMigrateStep = "\n-- +migrate StatementBegin\n%s\n-- +migrate StatementEnd\n"
+
+var (
+	leadingNumber = regexp.MustCompile(`^\d+`)
+	// sqlMigrateSection matches what is meant as the beginning of a section. sql-migrate requires an exact spelling.
+	sqlMigrateSection = regexp.MustCompile(`(?im)^[ \t]*--[ \t]*\+migrate[ \t]+(up|down)\b`)
+	exactSection      = regexp.MustCompile(`^-- \+migrate [ \t]*(Up|Down)$`)
+)
+
+func identifySQLMigrate(f *file) *migration {
+	if !strings.HasSuffix(f.path, ".sql") {
+		return nil
+	}
+	return &migration{key: f.base(), version: parseVersion(leadingNumber.FindString(f.base()))}
+}
+
+func parseSQLMigrate(_ *reader, m *migration, text string) ([]unit, error) {
+	const hint = "Write -- +migrate Up and -- +migrate Down in exactly this way, and end each statement with a semicolon."
+	sections := sqlMigrateSection.FindAllStringIndex(text, -1)
+	for i, at := range sections {
+		if !exactSection.MatchString(text[at[0]:at[1]]) {
+			return nil, refuse(m.at(text, at[0]), "sql-migrate does not recognize this marker", hint)
+		}
+		if i == 0 && hasStatement(text[:at[0]]) {
+			return nil, refuse(m.at(text, 0), "a statement precedes the up section of the migration", "Move it into that section.")
+		}
+	}
+
+	parsed, err := sqlparse.ParseMigration(strings.NewReader(text))
+	if err != nil {
+		problem, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "ERROR: "), "\n")
+		return nil, refuse(m.path, "sql-migrate rejects the file: "+problem, hint)
+	}
+	return []unit{{queries: parsed.UpStatements, comments: ownComments(text),
+		transaction: !parsed.DisableTransactionUp, forbidsTransaction: parsed.DisableTransactionUp}}, nil
+}
+
+func hasStatement(text string) bool {
+	for token := range lexer.Tokens(text) {
+		if token.Kind != lexer.Comment {
+			return true
+		}
+	}
+	return false
+}

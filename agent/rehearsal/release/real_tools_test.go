@@ -1,0 +1,261 @@
+//go:build migrationtools
+
+package release
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/postgres/ledger"
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/rehearsal/migrations"
+	"foreshadow/forecast/risk"
+)
+
+var (
+	directoryCount = flag.Int("directories", 100, "random directories for each migration tool; Liquibase gets a fifth")
+	firstSeed      = flag.Int("first-directory", 1, "seed of the first random directory")
+)
+
+// realTool is an installed migration tool. Its shell command migrates the database in $URL from the directory db.
+type realTool struct {
+	name, command string
+	write         func(g *generator, version int) (name, text string)
+}
+
+var realTools = []realTool{
+	{"dbmate", "dbmate --url $URL --migrations-dir db --no-dump-schema migrate", (*generator).dbmate},
+	{"golang-migrate", "migrate -path db -database $URL up", (*generator).golangMigrate},
+	{"goose", "goose -dir db postgres $URL up", (*generator).goose},
+	{"liquibase", "liquibase update --url=jdbc:postgresql://$ADDRESS --username=postgres --changelog-file=db/changelog.xml",
+		(*generator).liquibase},
+	{"node-pg-migrate", "DATABASE_URL=$URL node-pg-migrate up --migrations-dir db", (*generator).nodePgMigrate},
+	{"sql-migrate", `echo "development: {dialect: postgres, datasource: '$URL', dir: db}" >dbconfig.yml; sql-migrate up`,
+		(*generator).sqlMigrate},
+}
+
+// observation is what a deployment did. Statements insert their labels into the table trace.
+type observation struct {
+	Failed       bool
+	Transactions [][]string // the labels that each committed, in order
+	Executed     string     // the number of inserts, including those that were rolled back
+	Indexes      [][]string
+}
+
+// deployment is a project with a database. It implements migrations.Instance.
+type deployment struct {
+	t        *testing.T
+	server   *pgtest.Server
+	port     int
+	tool     realTool
+	dir      string
+	database string
+}
+
+func newDeployments(t *testing.T, tool realTool) func(t *testing.T, database string) deployment {
+	port := pgtest.FreePort(t)
+	server := pgtest.StartWith(t, postgres.Options{Port: port, HBA: "local all all trust\nhost all all 127.0.0.1/32 trust\n",
+		Settings: map[string]string{"listen_addresses": "127.0.0.1", "fsync": "off"}})
+
+	return func(t *testing.T, database string) deployment {
+		server.Exec(t, "postgres", "CREATE DATABASE "+database)
+		server.Exec(t, database, "CREATE TABLE trace (n serial, label text, xid bigint DEFAULT txid_current())")
+		return deployment{t: t, server: server, port: port, tool: tool, dir: t.TempDir(), database: database}
+	}
+}
+
+func (d deployment) HistoryTables() ([]string, error) {
+	return catalog.Values[string](d.t.Context(), d.server.Conn(d.t, d.database),
+		"SELECT name FROM unnest($1::text[]) name WHERE to_regclass(name) IS NOT NULL", slices.Collect(maps.Keys(ledger.Queries)))
+}
+
+func (d deployment) History(table string) ([]ledger.Entry, error) {
+	return catalog.Rows[ledger.Entry](d.t.Context(), d.server.Conn(d.t, d.database), ledger.Queries[table])
+}
+
+func (d deployment) writeFiles(files map[string]string) {
+	files["changelog.xml"] = `<databaseChangeLog xmlns="http://www.liquibase.org/xml/ns/dbchangelog"
+  xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:schemaLocation="http://www.liquibase.org/xml/ns/dbchangelog
+  http://www.liquibase.org/xml/ns/dbchangelog/dbchangelog-latest.xsd">
+  <!-- <include file="old.sql"/> --> <includeAll path="the changes" relativeToChangelogFile="true"/></databaseChangeLog>`
+	if d.tool.name != "liquibase" {
+		delete(files, "changelog.xml")
+	}
+
+	for name, text := range files {
+		path := filepath.Join(d.dir, "db", name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			d.t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			d.t.Fatal(err)
+		}
+	}
+}
+
+// runTool runs the real tool.
+func (d deployment) runTool() (o observation, output string) {
+	address := fmt.Sprintf("127.0.0.1:%d/%s", d.port, d.database)
+	cmd := exec.CommandContext(d.t.Context(), "bash", "-c", d.tool.command)
+	cmd.Dir = d.dir
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + d.dir, "ADDRESS=" + address, "JAVA_OPTS=-XX:TieredStopAtLevel=1",
+		"URL=postgres://postgres@" + address + "?sslmode=disable"}
+	out, err := cmd.CombinedOutput()
+	return d.observe(err != nil), string(out)
+}
+
+// runScript runs a plan as the agent does.
+func (d deployment) runScript(plan *migrations.Plan) observation {
+	script, err := risk.Parse(plan.Script)
+	if plan.AllApplied || strings.Contains(fmt.Sprint(err), "has no statement") {
+		return d.observe(false)
+	}
+	if err != nil {
+		d.t.Fatalf("the files are valid, but their script is not: %v\n%s", err, plan.Script)
+	}
+
+	m := &migration{parts: script.Parts(), conn: d.server.Conn(d.t, d.database),
+		locks: newLockWatch(d.server.Conn(d.t, d.database), 1, 0, noCPUTimes)}
+	stop := m.locks.start(d.t.Context())
+	refused, err := m.run(d.t.Context())
+	stop()
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	return d.observe(refused != nil)
+}
+
+func (d deployment) observe(failed bool) observation {
+	query := func(sql string) [][]string { return d.server.Query(d.t, d.database, sql) }
+	return observation{Failed: failed,
+		Transactions: query("SELECT string_agg(label, ' ' ORDER BY n) FROM trace GROUP BY xid ORDER BY min(n)"),
+		Executed:     query("SELECT last_value + is_called::int FROM trace_n_seq")[0][0],
+		Indexes:      query("SELECT indexname FROM pg_indexes WHERE tablename = 'trace' ORDER BY 1")}
+}
+
+// copy returns the deployment with a copy of its database.
+func (d deployment) copy() deployment {
+	d.server.Exec(d.t, "postgres", "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE datname = $1", d.database)
+	d.server.Exec(d.t, "postgres", "CREATE DATABASE "+d.database+"_copy TEMPLATE "+d.database)
+	d.database += "_copy"
+	return d
+}
+
+// TestRandomDirectoriesRunAsWithTheRealTool deploys some files of a directory with the real tool. It then deploys the
+// whole directory with the tool, and on a copy of the database as foreshadow test --pending does.
+func TestRandomDirectoriesRunAsWithTheRealTool(t *testing.T) {
+	t.Parallel()
+	for _, tool := range realTools {
+		t.Run(tool.name, func(t *testing.T) {
+			t.Parallel()
+			count := *directoryCount
+			if tool.name == "liquibase" { // it needs seconds to start
+				count /= 5
+			}
+
+			start := newDeployments(t, tool)
+			results := map[string]int{}
+			for seed := *firstSeed; seed < *firstSeed+count; seed++ {
+				t.Run(fmt.Sprint(seed), func(t *testing.T) { results[compareDirectory(start(t, fmt.Sprint("d", seed)), seed)]++ })
+			}
+			t.Logf("%s: %v", tool.name, results)
+			if results["both succeed"] < count/4 || results["both fail"] == 0 {
+				t.Errorf("results = %v, want many successes and some failures, or the comparison proves little", results)
+			}
+		})
+	}
+}
+
+func compareDirectory(d deployment, seed int) (result string) {
+	g := &generator{Rand: rand.New(rand.NewPCG(uint64(seed), 0)), tool: d.tool}
+	deployed, added := g.directory()
+	d.writeFiles(deployed)
+	if o, out := d.runTool(); o.Failed {
+		d.t.Fatalf("the first deployment failed: %s\n%q", out, deployed)
+	}
+	d.writeFiles(added)
+
+	other := d.copy()
+	want, output := d.runTool()
+	plan, err := migrations.Read(migrations.Options{Path: filepath.Join(d.dir, "db"), Pending: true, Instance: other})
+	if err == nil {
+		err = plan.CheckSyntax(func(script string) error {
+			_, err := risk.Parse(script)
+			return err
+		})
+	}
+	switch {
+	case err != nil && want.Failed:
+		return "refused, and the tool fails"
+	case err != nil:
+		d.t.Logf("refused, although the tool succeeds: %v", err)
+		return "refused, although the tool succeeds"
+	}
+
+	got := other.runScript(plan)
+	if diff := cmp.Diff(want, got); diff != "" || plan.Tool != d.tool.name {
+		d.t.Errorf("read as %s; -tool +script:\n%s\ndeployed: %q\nadded: %q\nscript:\n%s\noutput of the tool:\n%s",
+			plan.Tool, diff, deployed, added, plan.Script, output)
+	}
+	if want.Failed {
+		return "both fail"
+	}
+	return "both succeed"
+}
+
+func TestRealToolsRunEachStepOfASaferScriptSeparately(t *testing.T) {
+	t.Parallel()
+	const script = `SET lock_timeout = '1s';
+INSERT INTO trace (label) VALUES ('a');
+-- A comment.
+CREATE INDEX CONCURRENTLY i ON trace (n);
+BEGIN; INSERT INTO trace (label) VALUES ('b'); INSERT INTO trace (label) VALUES ('c'); COMMIT;
+DO $$
+DECLARE unused int;
+BEGIN INSERT INTO trace (label) VALUES ('d');
+COMMIT; INSERT INTO trace (label) VALUES (current_setting('lock_timeout')); END $$;
+VACUUM trace;`
+	want := observation{Transactions: [][]string{{"a"}, {"b c"}, {"d"}, {"1s"}}, Executed: "6", Indexes: [][]string{{"i"}}}
+
+	for _, tool := range realTools {
+		t.Run(tool.name, func(t *testing.T) {
+			t.Parallel()
+			d := newDeployments(t, tool)(t, "safer")
+			name, text := tool.write(&generator{Rand: rand.New(rand.NewPCG(1, 0)), isTame: true}, 7)
+			draft := deployment{t: t, tool: tool, dir: t.TempDir()}
+			draft.writeFiles(map[string]string{name: text})
+			plan, err := migrations.Read(migrations.Options{Path: filepath.Join(draft.dir, "db"), Tool: tool.name})
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			files, advice := plan.Safer(script)
+			if tool.name == "node-pg-migrate" {
+				if len(files) > 0 || !strings.Contains(advice, "cannot") {
+					t.Errorf("advice = %q with %v, want no files, because SQL files always run in a transaction", advice, files)
+				}
+				return
+			}
+			texts := map[string]string{}
+			for _, f := range files {
+				texts[filepath.Join(filepath.Dir(name), f.Name)] = f.Text
+			}
+			d.writeFiles(texts)
+			if got, output := d.runTool(); !cmp.Equal(got, want) {
+				t.Errorf("got %+v, want %+v from %q:\n%s", got, want, texts, output)
+			}
+		})
+	}
+}
