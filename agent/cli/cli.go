@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -53,11 +54,8 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	parser, err := kong.New(&c, append(config.Spellings(), kong.Name("foreshadow"), kong.Description(about), buildOption(),
 		kong.DefaultEnvars("FORESHADOW"), kong.Writers(out, errOut), kong.Exit(func(code int) { exit = code }),
 		kong.UsageOnError(), kong.ConfigureHelp(kong.HelpOptions{Compact: true}))...)
-	if file := config.FileName(args); err == nil && file != "" {
-		var resolver kong.Resolver
-		if resolver, err = config.OpenFile(file); err == nil {
-			err = kong.Resolvers(resolver).Apply(parser)
-		}
+	if err == nil {
+		err = addSettingsFile(parser, args)
 	}
 	if err != nil {
 		fmt.Fprintln(errOut, "foreshadow:", err)
@@ -77,8 +75,29 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 		fmt.Fprintf(errOut, "foreshadow: %v\n(foreshadow --help lists the commands and flags)\n", err)
 		return 2
 	}
+	if parsed.Selected() != nil && slices.ContainsFunc(parsed.Selected().Flags, isSetting) {
+		for _, name := range config.UnknownVariables(parser.Model, os.Environ()) {
+			fmt.Fprintf(errOut, "foreshadow: warning: %s is not a setting, and has no effect\n", name)
+		}
+	}
 	parsed.BindTo(ctx, (*context.Context)(nil))
 	return terminal.PrintError(parsed.Run(streams), errOut)
+}
+
+// isSetting reports whether a flag is in a section of the agent's settings.
+func isSetting(flag *kong.Flag) bool { return config.Key(flag.Name) != flag.Name }
+
+// addSettingsFile lets the parser read the file that the arguments or the environment name, if there is one.
+func addSettingsFile(parser *kong.Kong, args []string) error {
+	file, err := config.FileName(args)
+	if err != nil || file == "" {
+		return err
+	}
+	resolver, err := config.OpenFile(file)
+	if err != nil {
+		return err
+	}
+	return kong.Resolvers(resolver).Apply(parser)
 }
 
 // signals returns a context that SIGINT and SIGTERM cancel. A second signal exits immediately.

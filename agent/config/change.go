@@ -29,6 +29,7 @@ func Change(text, key, value string) (string, error) {
 	if len(root.Content) > 0 {
 		parent = root.Content[0]
 	}
+	joined := entryOf(parent, key)
 	if nested {
 		parent = entryOf(parent, section)
 	} else {
@@ -39,7 +40,7 @@ func Change(text, key, value string) (string, error) {
 	if n := len(lines); n > 0 && !strings.HasSuffix(lines[n-1], "\n") {
 		lines[n-1] += "\n"
 	}
-	switch old := entryOf(parent, name); {
+	switch old := cmp.Or(joined, entryOf(parent, name)); {
 	case old != nil:
 		lines[old.Line-1], err = replaceScalar(lines[old.Line-1], old, scalar)
 	case !nested:
@@ -66,7 +67,7 @@ func entryOf(n *yaml.Node, key string) *yaml.Node {
 		return nil
 	}
 	for i := 0; i < len(n.Content); i += 2 {
-		if n.Content[i].Value == key {
+		if flagName(n.Content[i].Value) == flagName(key) {
 			return n.Content[i+1]
 		}
 	}

@@ -12,6 +12,7 @@ func TestChangeReplacesOnlyTheValue(t *testing.T) {
 		{file, "source.password-file", "/p # w", "# mine\nsource:\n    password-file: '/p # w'\n    dsn: host=a dbname='x'   # the primary\n    slot: \"a \\\" b\" # kept\n\nlisten: :1\nshadow: {memory: 1GB}\nverify:\n"},
 		{"listen: :1", "users-file", "/u", "listen: :1\nusers-file: /u\n"},
 		{"", "source.dsn", "host=b", "source:\n  dsn: host=b\n"},
+		{"source.dsn: host=a\n", "source.dsn", "host=b", "source.dsn: host=b\n"},
 		{"listen:\n", "listen", ":2", "listen: :2\n"},
 		{file, "shadow.memory", "2GB", "# mine\nsource:\n    dsn: host=a dbname='x'   # the primary\n    slot: \"a \\\" b\" # kept\n\nlisten: :1\nshadow: {memory: 2GB}\nverify:\n"},
 		{file, "shadow.keep", "all", ""},

@@ -69,6 +69,36 @@ func TestUnknownKeyIsNamedInError(t *testing.T) {
 	}
 }
 
+func TestNoSettingIsIgnoredSilently(t *testing.T) {
+	t.Parallel()
+	const exclusion = "source.exclude: [public.users.secret]\n"
+	if s, err := parse(t, "\ufeff---\nverify:\n"+exclusion+"---\n# end\n"); err != nil || len(s.Source.Exclude) != 1 {
+		t.Errorf("exclusions = %q, %v; want one", s.Source.Exclude, err)
+	}
+
+	for text, want := range map[string]string{
+		"listen: :1\n---\n" + exclusion:          "begins in line 2",
+		"---\n---\n---\n" + exclusion:            "begins in line 3",
+		exclusion + exclusion:                    "already defined",
+		exclusion + "source: {exclude: []}":      "source.exclude is set twice",
+		"source: {exclude: {public.users.name}}": "unknown key source.exclude",
+		"config: other.yaml":                     "unknown key config",
+	} {
+		if _, err := parse(t, text); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
+	}
+	if name, err := FileName([]string{"run", "--config", "a", "--config=b"}); err == nil {
+		t.Errorf("FileName = %q, want a refusal of two files", name)
+	}
+
+	app := kong.Must(&Settings{}, append(Spellings(), kong.DefaultEnvars("FORESHADOW"))...).Model
+	environment := strings.Fields("FORESHADOW_SOURCE_EXCLUDES=a FORESHADOW_SOURCE_DSN=a FORESHADOW_OWN=a FORESHADOW_CLUSTER_PORT=1")
+	if got := UnknownVariables(app, environment); !slices.Equal(got, []string{"FORESHADOW_SOURCE_EXCLUDES"}) {
+		t.Errorf("unknown variables = %q, want only the misspelled one", got)
+	}
+}
+
 func TestCheckRejectsInvalidSettings(t *testing.T) {
 	t.Parallel()
 	good, err := parse(t, "source: {dsn: host=h user=u dbname=d}")

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"reflect"
 	"slices"
@@ -15,17 +16,36 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 )
 
-// File reads a YAML settings file as a kong resolver. Keys nest as in the struct (source: {dsn: ...}). An unknown key
-// is an error, and a key without a value is ignored. kong would let the file override the environment, so the resolver
-// skips flags that the environment sets.
+// File reads a YAML settings file as a kong resolver. Keys nest as in the struct (source: {dsn: ...}), or are joined
+// (source.dsn). An unknown or repeated key is an error, and a known key without a value is ignored. kong would let the
+// file override the environment, so the resolver skips flags that the environment sets.
 func File(r io.Reader) (kong.Resolver, error) {
-	var tree map[string]*entry
-	if err := yaml.NewDecoder(r).Decode(&tree); err != nil && !errors.Is(err, io.EOF) {
+	tree, err := readSingleDocument(r)
+	if err != nil {
 		return nil, fmt.Errorf("read settings file: %w", err)
 	}
-	flat := file{}
-	flat.add("", tree)
+
+	flat := file{values: map[string]string{}, empty: map[string]bool{}}
+	if err := flat.add("", tree); err != nil {
+		return nil, err
+	}
 	return flat, flat.checkValues()
+}
+
+// readSingleDocument refuses a file in which a later YAML document has content.
+func readSingleDocument(r io.Reader) (tree map[string]*entry, err error) {
+	decoder := yaml.NewDecoder(r)
+	err = decoder.Decode(&tree)
+	for err == nil {
+		var next yaml.Node
+		if err = decoder.Decode(&next); err == nil && next.Content[0].Tag != "!!null" {
+			return nil, fmt.Errorf("another YAML document begins in line %d; remove its ---, and merge the sections", next.Line)
+		}
+	}
+	if !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	return tree, nil
 }
 
 // checkValues rejects invalid values. kong would do so later, but its error would name a flag that the user never gave.
@@ -35,7 +55,7 @@ func (f file) checkValues() (all error) {
 		return fmt.Errorf("read settings: %w", err)
 	}
 	for _, flag := range parser.Model.Flags {
-		value, ok := f[flag.Name]
+		value, ok := f.values[flag.Name]
 		if !ok || fromEnvironment(flag) {
 			continue
 		}
@@ -77,33 +97,61 @@ func (e *entry) UnmarshalYAML(n *yaml.Node) error {
 	return n.Decode(&e.value)
 }
 
-// file maps flag names to values.
-type file map[string]string
-
-func (f file) add(prefix string, branch map[string]*entry) {
-	for key, e := range branch {
-		switch {
-		case e == nil:
-		case e.branch != nil:
-			f.add(prefix+key+"-", e.branch)
-		default:
-			f[prefix+key] = e.value
-		}
-	}
+// file holds the keys of a settings file under the names of their flags.
+type file struct {
+	values map[string]string
+	empty  map[string]bool // keys without a value
 }
 
-// Validate rejects unknown keys.
-func (f file) Validate(app *kong.Application) error {
-	known := map[string]bool{}
+// flagName returns the flag that a key stands for.
+func flagName(key string) string { return strings.ReplaceAll(key, ".", "-") }
+
+func (f file) add(prefix string, branch map[string]*entry) error {
+	for _, key := range slices.Sorted(maps.Keys(branch)) {
+		name := prefix + flagName(key)
+		_, repeated := f.values[name]
+		switch e := branch[key]; {
+		case e == nil:
+			f.empty[name] = true
+		case e.branch != nil:
+			if err := f.add(name+"-", e.branch); err != nil {
+				return err
+			}
+		case repeated:
+			return fmt.Errorf("settings file: %s is set twice", Key(name))
+		default:
+			f.values[name] = e.value
+		}
+	}
+	return nil
+}
+
+func allFlags(app *kong.Application) (flags []*kong.Flag) {
 	_ = kong.Visit(app, func(node kong.Visitable, next kong.Next) error {
 		if flag, ok := node.(*kong.Flag); ok {
-			known[flag.Name] = true
+			flags = append(flags, flag)
 		}
 		return next(nil)
 	})
+	return flags
+}
+
+// Validate rejects unknown keys, even without a value: exclude: {a.b.c} is a mapping, although it looks like a list.
+func (f file) Validate(app *kong.Application) error {
+	known := map[string]bool{}
+	for _, flag := range allFlags(app) {
+		known[flag.Name] = flag.Name != "config" // one file cannot include another
+	}
+
 	var unknown []string
-	for key := range f {
+	for key := range f.values {
 		if !known[key] {
+			unknown = append(unknown, Key(key))
+		}
+	}
+	for key := range f.empty {
+		isSection := Key(key+"-") == key+"."
+		if !known[key] && !isSection {
 			unknown = append(unknown, Key(key))
 		}
 	}
@@ -115,7 +163,7 @@ func (f file) Validate(app *kong.Application) error {
 }
 
 func (f file) Resolve(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
-	value, ok := f[flag.Name]
+	value, ok := f.values[flag.Name]
 	if !ok || fromEnvironment(flag) {
 		return nil, nil
 	}
@@ -169,17 +217,24 @@ func ReadFile(name string) (*Settings, error) {
 
 // FileName finds --config in args, because the file must be loaded before kong parses them. The setup command
 // writes the file, so it loads the file itself.
-func FileName(args []string) string {
-	if len(args) > 0 && args[0] == "setup" {
-		return ""
-	}
+func FileName(args []string) (string, error) {
+	var names []string
 	for i, a := range args {
 		if a == "--config" && i+1 < len(args) {
-			return args[i+1]
+			names = append(names, args[i+1])
 		}
 		if rest, ok := strings.CutPrefix(a, "--config="); ok {
-			return rest
+			names = append(names, rest)
 		}
 	}
-	return os.Getenv("FORESHADOW_CONFIG")
+
+	switch {
+	case len(slices.Compact(names)) > 1:
+		return "", errors.New("give --config once; only one settings file is read")
+	case len(args) > 0 && args[0] == "setup":
+		return "", nil
+	case len(names) > 0:
+		return names[0], nil
+	}
+	return os.Getenv("FORESHADOW_CONFIG"), nil
 }

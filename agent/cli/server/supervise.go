@@ -25,9 +25,14 @@ func (c *superviseCommand) Run(ctx context.Context, t terminal.Streams) error {
 	if err != nil {
 		return err
 	}
+	settingsFile, err := config.FileName(c.Flags)
+	if err != nil {
+		return err
+	}
+
 	sidecar.Supervise(ctx, sidecar.Options{
 		Command:        append([]string{program, "run"}, c.Flags...),
-		SettingsFile:   config.FileName(c.Flags),
+		SettingsFile:   settingsFile,
 		MemoryPressure: func() float64 { return machine.MemoryPressure("/") },
 		Log:            slog.New(slog.NewJSONHandler(t.Err, nil)),
 	})
