@@ -132,6 +132,10 @@ func (a *Agent) Run(ctx context.Context) error {
 		Instances: a.instances, Successors: a.successors, Snapshots: a.snapshots,
 		RequireActivation: s.Instances.RequireActivation, Log: a.log})
 	cliffs := cliffWatcher{a.databases, a.instances, s.Forecast.Interval, a.log}
+	followDeployments := func(ctx context.Context) error {
+		a.cluster.AbortInterruptedUpdates(ctx)
+		return a.instances.Follow(ctx, a.cluster)
+	}
 	pace.RunAll(inner, parts, map[string]func(context.Context) error{
 		"mirror": a.mirror.Run, "databases": a.databases.Run, "orchestrator": a.instances.Run, "cluster": a.cluster.Run,
 		"webhook": a.webhook.Run, "audit": a.audit.Run, "notices": a.notices.Run, "successors": a.successors.Run,
@@ -139,7 +143,7 @@ func (a *Agent) Run(ctx context.Context) error {
 		"history": a.importHistory, "group": a.group.Run, "observe": a.observe, "cliffs": cliffs.run,
 		"erasures":     a.erasures.Run,
 		"exclusions":   a.group.RecordExclusions,
-		"updates":      func(ctx context.Context) error { return a.instances.Follow(ctx, a.cluster) },
+		"updates":      followDeployments,
 		"withhold":     a.erasures.Guard.Run,
 		"replicate":    r.ReplicateSnapshots,
 		"certificates": func(ctx context.Context) error { return login.WatchCertificates(ctx, s, a.log) },
