@@ -18,6 +18,7 @@ import (
 	"foreshadow/agent/database"
 	"foreshadow/agent/predict"
 	"foreshadow/agent/predict/prometheus"
+	"foreshadow/cluster/textfile"
 	"foreshadow/forecast"
 	"foreshadow/forecast/csvfile"
 	"foreshadow/sql/sqlerr"
@@ -155,7 +156,7 @@ func (c importPrometheusCommand) header() (http.Header, error) {
 	} else if file == "" {
 		return nil, nil
 	}
-	text, err := os.ReadFile(file)
+	text, err := textfile.Read(file)
 	if err != nil {
 		return nil, fmt.Errorf("read the Prometheus credentials: %w", err)
 	}

@@ -16,6 +16,7 @@ import (
 	"foreshadow/agent/cli/terminal"
 	"foreshadow/agent/config"
 	"foreshadow/cluster/state"
+	"foreshadow/cluster/textfile"
 	"foreshadow/pgwire/auth"
 	"foreshadow/sql/sqlerr"
 )
@@ -92,7 +93,7 @@ func askPassword(ctx context.Context, t terminal.Streams) (string, error) {
 // changeUser changes or adds a login's entry in the users file. An existing file keeps its owner. If root creates the
 // file, it is owned by the service account.
 func changeUser(name, login string, change func(*config.User)) error {
-	text, err := os.ReadFile(name)
+	text, err := textfile.Read(name)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("read users file: %w", err)
 	}

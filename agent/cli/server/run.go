@@ -16,6 +16,7 @@ import (
 	"foreshadow/agent/config"
 	"foreshadow/agent/database"
 	"foreshadow/agent/database/group"
+	"foreshadow/cluster/textfile"
 )
 
 // agentGCPercent is the agent's GC percentage unless GOGC is set. The agent shares its host with a primary, and a few
@@ -78,12 +79,11 @@ func (c *runCommand) users() ([]config.User, error) {
 	if c.Server.UsersFile == "" {
 		return nil, nil
 	}
-	f, err := os.Open(c.Server.UsersFile)
+	text, err := textfile.Read(c.Server.UsersFile)
 	if err != nil {
 		return nil, fmt.Errorf("open users file: %w", err)
 	}
-	defer f.Close()
-	return config.ReadUsers(f)
+	return config.ReadUsers(bytes.NewReader(text))
 }
 
 // configuredDatabases returns the databases in the settings. With "all", it returns only that of the connection string.

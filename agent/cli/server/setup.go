@@ -5,7 +5,6 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"foreshadow/agent/cli/terminal"
 	"foreshadow/agent/database"
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/cluster/textfile"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -194,7 +194,7 @@ func (s *setup) connect(ctx context.Context) (err error) {
 
 	s.primary.dsn = withUser(dsn)
 	if s.PasswordFile != "" {
-		text, err := os.ReadFile(s.PasswordFile)
+		text, err := textfile.Read(s.PasswordFile)
 		if err != nil {
 			return fmt.Errorf("read password of the primary: %w", err)
 		}

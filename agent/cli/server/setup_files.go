@@ -14,6 +14,7 @@ import (
 
 	"foreshadow/agent/config"
 	"foreshadow/cluster/durable"
+	"foreshadow/cluster/textfile"
 	"foreshadow/deploy"
 )
 
@@ -36,7 +37,7 @@ const serviceAccount = "foreshadow"
 // readFiles reads the settings. Files written by root will be owned by account, if it exists.
 func readFiles(name, account string) (f files, err error) {
 	f.config = name
-	text, err := os.ReadFile(name)
+	text, err := textfile.Read(name)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return f, fmt.Errorf("read settings file: %w", err)
 	}

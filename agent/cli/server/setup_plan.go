@@ -18,6 +18,7 @@ import (
 	"foreshadow/agent/shadow/archive"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/cluster/state"
+	"foreshadow/cluster/textfile"
 	"foreshadow/pgwire/auth"
 )
 
@@ -27,7 +28,7 @@ func (s *setup) planPrimary(ctx context.Context) (password string, err error) {
 	if p.isAgentRole {
 		return p.password, nil
 	}
-	present, err := os.ReadFile(cmp.Or(s.files.settings.Source.PasswordFile, s.files.beside(passwordName)))
+	present, err := textfile.Read(cmp.Or(s.files.settings.Source.PasswordFile, s.files.beside(passwordName)))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return "", fmt.Errorf("read password of the agent's role: %w", err)
 	}
@@ -130,7 +131,7 @@ func missing(name string) bool {
 
 // planUsers prompts for two approvers and a reader login, unless a users file exists.
 func (s *setup) planUsers(ctx context.Context, file, listen string) error {
-	text, err := os.ReadFile(file)
+	text, err := textfile.Read(file)
 	if err == nil && strings.TrimSpace(string(text)) != "" {
 		users, err := config.ReadUsers(bytes.NewReader(text))
 		for _, u := range users {

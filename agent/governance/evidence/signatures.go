@@ -16,6 +16,7 @@ import (
 
 	"foreshadow/cluster/signature"
 	"foreshadow/cluster/state"
+	"foreshadow/cluster/textfile"
 )
 
 // signedTree is the Merkle tree that a checkpoint describes.
@@ -97,7 +98,7 @@ func (e *export) checkSignatures() error {
 
 // ReadKeys reads a file with one public key per line.
 func ReadKeys(file string) (keys []string, err error) {
-	b, err := os.ReadFile(filepath.Clean(file))
+	b, err := textfile.Read(filepath.Clean(file))
 	if err != nil {
 		return nil, &Inconclusive{"the file of keys cannot be read: " + err.Error()}
 	}

@@ -20,6 +20,7 @@ import (
 
 	"foreshadow/agent/governance/notice/post"
 	"foreshadow/cluster/kernel"
+	"foreshadow/cluster/textfile"
 )
 
 // webhook posts notices according to Standard Webhooks 1.0.0, for which signature verification libraries exist in many
@@ -56,7 +57,7 @@ func (w webhook) keys() (keys [][]byte, err error) {
 	if w.secretFile == "" {
 		return nil, nil
 	}
-	text, err := os.ReadFile(w.secretFile)
+	text, err := textfile.Read(w.secretFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the secret: %w", err)
 	}

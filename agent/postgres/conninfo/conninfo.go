@@ -15,6 +15,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/cluster/textfile"
 )
 
 // libpqParameters maps the libpq parameters that pgx would mistake for server settings to their environment variables.
@@ -70,7 +72,7 @@ func Parse(dsn string) (*pgx.ConnConfig, error) {
 	}
 
 	if file := given[PasswordFile]; file != "" {
-		text, err := os.ReadFile(file)
+		text, err := textfile.Read(file)
 		if err != nil {
 			return nil, fmt.Errorf("read password: %w", err)
 		}

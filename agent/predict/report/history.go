@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/predict"
+	"foreshadow/cluster/textfile"
 	"foreshadow/forecast"
 )
 
@@ -25,7 +25,7 @@ type History struct {
 
 // Load reads a report that was written as JSON.
 func Load(path string) (*Report, error) {
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return nil, err
 	}

@@ -15,12 +15,12 @@ import (
 	"foreshadow/forecast"
 )
 
-// passDays makes a report the previous one, by way of its file, and moves its readings into the past.
+// passDays makes a report the previous one, by way of a file with a byte order mark, and moves its readings into the past.
 func (d *database) passDays(t *testing.T, days int) {
 	t.Helper()
 	var out strings.Builder
 	path := filepath.Join(t.TempDir(), "report.json")
-	err := errors.Join(d.read(t).Write(&out, "json"), os.WriteFile(path, []byte(out.String()), 0o600))
+	err := errors.Join(d.read(t).Write(&out, "json"), os.WriteFile(path, []byte("\ufeff"+out.String()), 0o600))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,22 @@
+package textfile
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestByteOrderMarkSelectsTheEncoding(t *testing.T) {
+	t.Parallel()
+	for content, want := range map[string]string{
+		"": "", "a": "a", "\xe9\x00": "\xe9\x00", "\ufeffé": "é", "\xff\xfe\xe9\x00": "é", "\xfe\xff\x00\xe9": "é",
+	} {
+		name := filepath.Join(t.TempDir(), "file")
+		if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := Read(name); err != nil || string(got) != want {
+			t.Errorf("Read(%q) = %q, %v; want %q", content, got, err, want)
+		}
+	}
+}
