@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -41,7 +42,9 @@ func checkGitLabTemplate(t *testing.T, r ciRunner) {
 	runSilently(jobs["foreshadow-copy"].Script...)
 	checkCopyNames(t, r.agent, "mr-42-7")
 
-	runSilently(append(jobs[".foreshadow-url"].Script, `sh -c 'printf %s "$DATABASE_URL"' >url`)...)
+	ownLogin := []string{"export AGENT_PGPORT=$PGPORT AGENT_PGUSER=$PGUSER PGPORT=1 PGUSER=app"}
+	runSilently(slices.Concat(ownLogin, jobs[".foreshadow-url"].Script,
+		[]string{`test $PGUSER = app`, `sh -c 'printf %s "$DATABASE_URL"' >url`})...)
 	checkCopyURL(t, readOptional(t, filepath.Join(r.dir, "url")))
 
 	runSilently(jobs[jobs["foreshadow-copy"].Environment["on_stop"]].Script...)

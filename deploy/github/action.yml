@@ -92,6 +92,7 @@ runs:
 
     - if: steps.run.outputs.reports && inputs.artifact
       uses: actions/upload-artifact@v7
+      continue-on-error: true # only the verdict decides the job's result
       with:
         name: ${{ inputs.artifact }}
         path: ${{ steps.run.outputs.reports }}

@@ -1,6 +1,7 @@
 # Tests a merge request's migrations on a predictive instance, and creates and drops the merge request's copy.
-# The program foreshadow must be in PATH, and the PG* variables must name the agent and the login. Further variables:
+# The program foreshadow must be in PATH. Variables:
 #
+#   AGENT_PGHOST, ...       the agent and the login, as in PGHOST, PGPORT, PGDATABASE, PGUSER and PGPASSWORD
 #   FORESHADOW_INSTANCE     name of the predictive instance
 #   RELEASE_TEST_ARGUMENTS  further arguments of foreshadow test, one --flag=value on each line, without shell quoting
 #   RELEASE_TEST_COMMAND    shell command of a migration tool to test
@@ -11,11 +12,25 @@
   stage: test
   needs: []
 
+# Only the client gets AGENT_PGHOST as PGHOST, and so on, because jobs may have their own PG* variables.
+.foreshadow-client:
+  script:
+    - &client |
+      run_foreshadow() (
+        set +x
+        for name in PGHOST PGPORT PGDATABASE PGUSER PGPASSWORD PGPASSFILE PGSSLMODE PGSSLROOTCERT; do
+          eval "[ -z \"\${AGENT_$name:-}\" ] || export $name=\"\$AGENT_$name\""
+          unset "AGENT_$name"
+        done
+        exec foreshadow "$@"
+      )
+
 foreshadow-test:
   extends: .foreshadow
   rules:
     - if: $CI_MERGE_REQUEST_IID
   script:
+    - *client
     - |
       set --
       while read -r argument; do
@@ -27,7 +42,7 @@ foreshadow-test:
 
       rm -f foreshadow-summary.md foreshadow-junit.xml
       echo "**unknown**: the test did not run; see the log" >foreshadow-summary.md
-      foreshadow test --markdown-file=foreshadow-summary.md --junit-file=foreshadow-junit.xml "$@"
+      run_foreshadow test --markdown-file=foreshadow-summary.md --junit-file=foreshadow-junit.xml "$@"
   artifacts:
     when: always
     expose_as: Foreshadow verdict
@@ -47,8 +62,9 @@ foreshadow-test:
 foreshadow-copy:
   extends: .foreshadow-environment
   script:
+    - *client
     - |
-      foreshadow copy --name="mr-$CI_PROJECT_ID-$CI_MERGE_REQUEST_IID" --reset >/dev/null
+      run_foreshadow copy --name="mr-$CI_PROJECT_ID-$CI_MERGE_REQUEST_IID" --reset >/dev/null
   environment:
     on_stop: foreshadow-drop
 
@@ -57,15 +73,17 @@ foreshadow-drop:
   when: manual
   allow_failure: true
   script:
+    - *client
     - |
-      foreshadow copy --name="mr-$CI_PROJECT_ID-$CI_MERGE_REQUEST_IID" --drop
+      run_foreshadow copy --name="mr-$CI_PROJECT_ID-$CI_MERGE_REQUEST_IID" --drop
   environment:
     action: stop
 
 # A job that uses the copy asks the agent for the URL, because a dotenv artifact would publish its password.
 .foreshadow-url:
   script:
+    - *client
     - |
       set +x
-      DATABASE_URL=$(foreshadow copy --name="mr-$CI_PROJECT_ID-$CI_MERGE_REQUEST_IID") || exit
+      DATABASE_URL=$(run_foreshadow copy --name="mr-$CI_PROJECT_ID-$CI_MERGE_REQUEST_IID") || exit
       export DATABASE_URL
