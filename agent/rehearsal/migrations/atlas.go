@@ -18,7 +18,7 @@ var atlas = &tool{
 
 var (
 	// atlasNoTransaction matches the directive in the first lines of a file, which an empty line must follow.
-	atlasNoTransaction = regexp.MustCompile(`^(--.*\n)*-- ?atlas:txmode +none *\r?\n(--.*\n)*\r?\n`)
+	atlasNoTransaction = regexp.MustCompile(`^(--.*\n)*-- ?atlas:txmode +none *\n(--.*\n)*[ \t]*\n`)
 	atlasUnsupported   = regexp.MustCompile(`(?m)^-- ?atlas:(delimiter|checkpoint|assert|txtar)\b`)
 )
 

@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"hash/crc32"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
 	"foreshadow/agent/postgres/ledger"
 	"foreshadow/sql/lexer"
-	"foreshadow/sql/quote"
 )
 
 var flyway = &tool{
@@ -33,13 +31,8 @@ var flyway = &tool{
 	howToRunAlone:   "give it a file of its own, with executeInTransaction=false in its .conf file",
 }
 
-var (
-	// flywayName matches versioned and repeatable migrations. Baseline migrations do not apply to a database that has tables.
-	flywayName = regexp.MustCompile(`^(V\d+(?:[._]\d+)*|R)(?:__(.*))?\.(?i:sql)$`)
-	// flywayCallback matches the callbacks of flyway migrate that run if it succeeds.
-	flywayCallback = regexp.MustCompile(`^(afterConnect|afterMigrateOperationFinish|(?:before|after)` +
-		`(?:Validate|(?:Each)?Migrate(?:Statement|Applied)?|Versioned|Repeatables))(?:__.*)?\.\w+$`)
-)
+// flywayName matches versioned and repeatable migrations. Baseline migrations do not apply to a database that has tables.
+var flywayName = regexp.MustCompile(`^(V\d+(?:[._]\d+)*|R)(?:__(.*))?\.(?i:sql)$`)
 
 func identifyFlyway(f *file) *migration {
 	match := flywayName.FindStringSubmatch(f.base())
@@ -50,14 +43,6 @@ func identifyFlyway(f *file) *migration {
 	m := &migration{version: parseVersion(match[1]), description: strings.ReplaceAll(match[2], "_", " ")}
 	m.key = cmp.Or(m.version.String(), "R__"+m.description)
 	return m
-}
-
-// callbackEvent returns the event for which Flyway runs a file, or "".
-func callbackEvent(f *file) string {
-	if match := flywayCallback.FindStringSubmatch(f.base()); match != nil && (f.isSQL() || programExtension.MatchString(f.path)) {
-		return match[1]
-	}
-	return ""
 }
 
 func verifyFlyway(r *reader, m *migration, e ledger.Entry) (state, error) {
@@ -138,84 +123,6 @@ func (r *reader) parseFlyway(f *file, text string) ([]unit, error) {
 		return nil, refuse(f.path, "the file cannot run in the transaction of Flyway's setting group", hintCommand)
 	}
 	return []unit{u}, nil
-}
-
-// readCallbacks returns the callbacks by their events, in the order of their descriptions.
-func (r *reader) readCallbacks() (map[string][]unit, error) {
-	files := slices.SortedStableFunc(slices.Values(r.files), func(a, b *file) int { return strings.Compare(a.base(), b.base()) })
-	callbacks := map[string][]unit{}
-	for _, f := range files {
-		event := callbackEvent(f)
-		switch {
-		case event == "":
-			continue
-		case !f.isSQL():
-			return nil, notSQL(f.path)
-		case strings.HasSuffix(event, "Statement"):
-			return nil, refuse(f.path, "a callback for each statement is not supported", hintCommand)
-		}
-
-		text, err := decodeText(f.path, f.content)
-		if err != nil {
-			return nil, err
-		}
-		units, err := r.parseFlyway(f, text)
-		if err != nil {
-			return nil, err
-		}
-		callbacks[event] = append(callbacks[event], units...)
-	}
-	return callbacks, nil
-}
-
-// addFlywayCallbacks adds the callbacks. Those for each migration run in its transaction.
-func addFlywayCallbacks(r *reader, migrations []unit) (units []unit, err error) {
-	callbacks, err := r.readCallbacks()
-	if err != nil {
-		return nil, err
-	}
-	add := func(events ...string) {
-		for _, event := range events {
-			units = append(units, callbacks[event]...)
-		}
-	}
-	addStatement := func(sql string) { units = append(units, unit{source: migrations[0].source, queries: []string{sql}}) }
-	connect := func() {
-		if schema := r.flywaySchema(); schema != "" {
-			addStatement("SET search_path = " + quote.Ident(schema) + `, "$user", public`)
-		}
-		add("afterConnect")
-	}
-
-	// The first callbacks have a connection of their own, so their settings do not reach the migrations.
-	connect()
-	connected := len(units)
-	add("beforeValidate", "afterValidate", "beforeMigrate")
-	if len(units) > connected {
-		addStatement("RESET ALL")
-		connect()
-	}
-
-	hasRepeatables := false
-	for _, m := range migrations {
-		if strings.HasPrefix(m.source.base(), "R") && !hasRepeatables {
-			hasRepeatables = true
-			add("afterVersioned", "beforeRepeatables")
-		}
-
-		group := slices.Concat(callbacks["beforeEachMigrate"], []unit{m}, callbacks["afterEachMigrate"])
-		for i, u := range group {
-			u.transaction = m.transaction
-			u.isContinued = i < len(group)-1
-			units = append(units, u)
-		}
-	}
-
-	if !hasRepeatables {
-		add("afterVersioned")
-	}
-	add("afterMigrateApplied", "afterMigrate", "afterMigrateOperationFinish")
-	return units, nil
 }
 
 func writeFlyway(steps []string, next func() string) []File {

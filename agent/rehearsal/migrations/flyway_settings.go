@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // flywayDefaults lists the settings that decide what Flyway runs, with their defaults.
@@ -59,8 +60,9 @@ func (r *reader) flywaySetting(name string) string {
 	variable := "FLYWAY_" + strings.ToUpper(wordBoundary.ReplaceAllString(name, "${1}_$2"))
 	key := strings.ToLower(name)
 	camelKey := strings.Replace(key, "transactional.lock", "transactionallock", 1) // as flyway.toml spells it
+	environment := strings.ToLower(cmp.Or(os.Getenv("FLYWAY_ENVIRONMENT"), r.settings["flyway.environment"], "default"))
 	return cmp.Or(os.Getenv(variable), r.settings["flyway."+key], r.settings["flyway."+camelKey],
-		r.settings["environments.default."+key], flywayDefaults[name], fixedFlywayDefaults[name])
+		r.settings["environments."+environment+"."+key], flywayDefaults[name], fixedFlywayDefaults[name])
 }
 
 func (r *reader) isFlywayEnabled(name string) bool {
@@ -109,6 +111,8 @@ func (r *reader) replacePlaceholders(f *file, text string, own map[string]string
 		switch name {
 		case "flyway:filename":
 			return f.base()
+		case "flyway:timestamp":
+			return time.Now().Format(time.DateTime)
 		case "flyway:defaultschema":
 			return cmp.Or(r.flywaySchema(), "public")
 		}

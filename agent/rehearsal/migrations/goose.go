@@ -22,6 +22,7 @@ const gooseStep = "\n-- +goose StatementBegin\n%s\n-- +goose StatementEnd\n"
 
 var (
 	gooseName = numbered(`^(0*[1-9]\d*)_.*\.sql$`)
+	gooseDown = regexp.MustCompile(`(?im)^--\s*\+goose\s*down\b`)
 	// trailingComment matches the rest of a line from the first word that begins with two dashes, even within a string.
 	trailingComment = regexp.MustCompile(`(^|\s)--.*`)
 )
@@ -32,12 +33,6 @@ func identifyGoose(f *file) *migration {
 		return misnamed(f, "goose")
 	}
 	return m
-}
-
-// misnamed returns a migration that stops the test, for a tool that rejects a directory with such a file.
-func misnamed(f *file, tool string) *migration {
-	return &migration{key: f.base(), isMisnamed: true, refusal: refuse(f.path, tool+" rejects the name of this file",
-		"Begin it with a version number and an underscore, or move the file out of the directory.")}
 }
 
 // gooseParser splits a file by lines, as goose does. The parser of goose itself is an internal package.
@@ -67,6 +62,10 @@ func parseGoose(_ *reader, m *migration, text string) ([]unit, error) {
 	if p.inBlock || p.hasQuery() {
 		return nil, refuse(m.path, "the last statement lacks a semicolon or StatementEnd", hint)
 	}
+	if err := checkUpSection(m.file, text, gooseDown); err != nil {
+		return nil, err
+	}
+
 	p.transaction = !p.forbidsTransaction
 	p.comments = ownComments(text)
 	return []unit{p.unit}, nil

@@ -2,15 +2,11 @@ package migrations
 
 import (
 	"cmp"
-	"crypto/md5"
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-
-	"foreshadow/agent/postgres/ledger"
 )
 
 var liquibase = &tool{
@@ -41,23 +37,24 @@ type changeset struct {
 }
 
 func (c *changeset) isEnabled(attribute string, byDefault bool) bool {
-	value, isSet := c.attributes[attribute]
-	return strings.EqualFold(value, "true") || !isSet && byDefault
+	value := leadingWord.FindString(c.attributes[attribute])
+	return strings.EqualFold(value, "true") || value == "" && byDefault
 }
 
 // These patterns match the lines of formatted SQL.
 var (
 	formattedHeader = regexp.MustCompile(`(?i)^\s*--\s*liquibase\s*formatted.*`)
 	changesetLine   = regexp.MustCompile(`(?i)^\s*--\s*changeset\s+("[^"]+"|[^:]+):("[^"]+"|\S+)(.*)`)
-	propertyLine    = regexp.MustCompile(`(?i)^\s*--\s*property\s+name:\s*(\S+)\s+value:\s*(\S+)\s*$`)
+	propertyLine    = regexp.MustCompile(`(?i)^\s*--\s*property\s+name:\s*(\S+)\s+value:\s*(\S+)(?:\s+dbms:(\S+))?(?:\s+global:true)?\s*$`)
 	validChecksum   = regexp.MustCompile(`(?i)^--\s*validCheckSum:? (.*)`)
 	omittedLine     = regexp.MustCompile(`(?i)^--\s*comment:? |^\s*--\s*rollback `)
 	rollbackBlock   = regexp.MustCompile(`(?i)^\s*/\*\s*liquibase\s*rollback\s*$`)
 	// otherDirective matches the directives that are not supported, and those that Liquibase rejects as misspelled.
-	otherDirective = regexp.MustCompile(`(?i)^\s*--\s*(changeset|property\s|preconditions?\b|ignore(Lines)?:|` +
+	otherDirective = regexp.MustCompile(`(?i)^\s*--\s*(changeset|property\s.*:.*:|precondition(s|-)|ignore(Lines)?:|` +
 		`include(All)?\s+\w+:|liquibase\s*formatted)|^--\s*comments\b`)
 
-	attribute = regexp.MustCompile(`(\w+):("[^"]*"|\S*)`)
+	leadingWord = regexp.MustCompile(`^\w+`)
+	attribute   = regexp.MustCompile(`(\w+):("[^"]*"|\S*)`)
 )
 
 func isFormattedSQL(f *file) bool {
@@ -116,8 +113,7 @@ func (r *reader) splitChangesets(f *file) (all []*migration, err error) {
 			id := r.expandProperties(strings.Trim(name[1], `"`) + ":" + strings.Trim(name[2], `"`))
 			current = newChangeset(f, &changeset{id: id, line: i, attributes: parseAttributes(header + r.expandProperties(name[3]))})
 		case property != nil:
-			key := "parameter." + strings.ToLower(property[1])
-			r.settings[key] = cmp.Or(r.settings[key], property[2]) // the first definition counts
+			r.defineProperty(property[1], property[2], property[3])
 		case current == nil && (otherDirective.MatchString(line) || hasStatement(line) && hasStatement(strings.Join(lines[:i+1], "\n"))):
 			return nil, refuse(place, "this precedes the first changeset, or is not supported", "Write --changeset author:id first. "+hintCommand)
 		case current == nil || omittedLine.MatchString(line):
@@ -147,36 +143,26 @@ func parseAttributes(text string) map[string]string {
 }
 
 func newChangeset(f *file, c *changeset) *migration {
-	path := cmp.Or(normalizeChangelogPath(c.attributes["logicalfilepath"]), f.relative)
-	return &migration{file: f, changeset: c, name: f.relative + "::" + c.id, key: path + "::" + c.id}
+	name := cmp.Or(normalizeChangelogPath(c.attributes["logicalfilepath"]), f.relative)
+	return &migration{file: f, changeset: c, name: f.relative + "::" + c.id, key: name + "::" + c.id}
 }
 
-// findChangeset returns the entry of a changeset, given those of its id. An entry's path is relative to a directory that
-// is not known, so the entry whose path has the longest end in common with the file's is taken.
-func findChangeset(m *migration, entries []ledger.Entry) (best ledger.Entry, found bool) {
-	own := strings.Split(cmp.Or(normalizeChangelogPath(m.changeset.attributes["logicalfilepath"]), filepath.ToSlash(m.path)), "/")
-	longest := 0
-	for _, e := range entries {
-		recorded := strings.Split(normalizeChangelogPath(e.Name), "/")
-		common := 0
-		for common < min(len(own), len(recorded)) && own[len(own)-1-common] == recorded[len(recorded)-1-common] {
-			common++
-		}
-
-		// Within Options.Path, the paths must agree.
-		isSameFile := common >= min(len(recorded), strings.Count(m.relative, "/")+1, len(own))
-		if isSameFile && common > longest {
-			best, longest = e, common
-		}
+// defineProperty sets a property for the databases in the list dbms. The first definition counts.
+func (r *reader) defineProperty(name, value, dbms string) {
+	key := "parameter." + strings.ToLower(name)
+	if _, isDefined := r.settings[key]; !isDefined && forPostgres(dbms) {
+		r.settings[key] = value
 	}
-	return best, longest > 0
 }
 
-// expandProperties replaces the properties that have a value. As in Liquibase, the environment takes precedence.
+// expandProperties replaces the properties that have a value. Liquibase also takes them from the environment, but those
+// may be secrets, and reports quote the statements.
 func (r *reader) expandProperties(text string) string {
 	return placeholder.ReplaceAllStringFunc(text, func(p string) string {
-		name := strings.TrimSpace(p[2 : len(p)-1])
-		return cmp.Or(os.Getenv(name), r.settings["parameter."+strings.ToLower(name)], p)
+		if value, isDefined := r.settings["parameter."+strings.ToLower(strings.TrimSpace(p[2:len(p)-1]))]; isDefined {
+			return value
+		}
+		return p
 	})
 }
 
@@ -190,26 +176,6 @@ func forPostgres(dbms string) bool {
 	return !slices.Contains(names, "!postgresql") && (!hasPositive || slices.Contains(names, "postgresql"))
 }
 
-var sqlWhitespace = strings.NewReplacer(" ", "", "\t", "", "\r", "", "\n", "")
-
-// verifyLiquibase compares checksums of version 9, which Liquibase has written since 4.22.
-func verifyLiquibase(_ *reader, m *migration, e ledger.Entry) (state, error) {
-	c := m.changeset
-	result := unverified
-	if strings.HasPrefix(e.Checksum, "9:") {
-		inner := md5.Sum([]byte(sqlWhitespace.Replace(c.sql)))
-		result = compareChecksum(e, fmt.Sprintf("9:%x", md5.Sum(fmt.Appendf(nil, "9:%x:", inner))))
-	}
-
-	switch {
-	case c.isEnabled("runalways", false), c.isEnabled("runonchange", false) && result != unchanged:
-		return runsAgain, nil
-	case result == edited && (c.attributes["validchecksum"] != "" || placeholder.MatchString(c.sql)):
-		return unverified, nil // a deployment may supply further properties
-	}
-	return result, nil
-}
-
 func parseChangeset(r *reader, m *migration, _ string) ([]unit, error) {
 	c := m.changeset
 	place := fmt.Sprintf("%s:%d", m.path, c.line+1)
@@ -219,6 +185,8 @@ func parseChangeset(r *reader, m *migration, _ string) ([]unit, error) {
 		return nil, refuse(place, "the attributes failOnError and runWith are not supported", hintCommand)
 	case strings.Contains(filters, "@") || filters != "" && r.filtersChangesets():
 		return nil, refuse(place, "whether this changeset runs depends on contexts or labels", hintCommand)
+	case findDownSection(c.sql) >= 0:
+		return nil, refuseDownSection(place)
 	case strings.TrimSpace(c.sql) == "":
 		return nil, refuse(place, "Liquibase rejects an empty changeset", "Remove it.")
 	case strings.ContainsAny(c.attributes["enddelimiter"], `\"`):

@@ -64,6 +64,13 @@ type element struct {
 	attributes map[string]string
 }
 
+// supportedAttributes lists the supported elements of a changelog, with their attributes.
+var supportedAttributes = map[string][]string{
+	"include":    {"file", "relativeToChangelogFile"},
+	"includeAll": {"path", "relativeToChangelogFile", "errorIfMissingOrEmpty"},
+	"property":   {"name", "value", "dbms", "global"},
+}
+
 // includedFiles returns the files that a changelog includes, in order, and records the others as skipped.
 func (r *reader) includedFiles(changelog *file, files []*migration) (included []*migration, err error) {
 	elements, err := parseChangelog(changelog)
@@ -72,13 +79,19 @@ func (r *reader) includedFiles(changelog *file, files []*migration) (included []
 	}
 
 	for _, e := range elements {
-		if e.name != "include" && e.name != "includeAll" {
+		supported, isSupported := supportedAttributes[e.name]
+		if !isSupported {
 			return nil, notSQL(changelog.path)
 		}
 		for _, name := range slices.Sorted(maps.Keys(e.attributes)) {
-			if !slices.Contains([]string{"file", "path", "relativeToChangelogFile", "errorIfMissingOrEmpty"}, name) {
+			if !slices.Contains(supported, name) {
 				return nil, refuse(changelog.path, "the attribute "+name+" of "+e.name+" is not supported", hintCommand)
 			}
+		}
+
+		if e.name == "property" {
+			r.defineProperty(e.attributes["name"], e.attributes["value"], e.attributes["dbms"])
+			continue
 		}
 
 		found := e.find(changelog, files)
@@ -144,7 +157,7 @@ func parseChangelog(f *file) (elements []element, err error) {
 	for _, entry := range document.Entries {
 		for name, node := range entry {
 			e := element{name: name}
-			if err := node.Decode(&e.attributes); err != nil && strings.HasPrefix(name, "include") {
+			if err := node.Decode(&e.attributes); err != nil && supportedAttributes[name] != nil {
 				return nil, err
 			}
 			elements = append(elements, e)

@@ -123,13 +123,13 @@ func Read(o Options) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(selected) == 0 {
-		r.plan.AllApplied = true
-		return r.plan, nil
-	}
 
 	if r.plan.units, err = r.parseAll(selected); err != nil {
 		return nil, err
+	}
+	if len(r.plan.units) == 0 {
+		r.plan.AllApplied = true
+		return r.plan, nil
 	}
 	return r.plan, r.writeScript()
 }

@@ -9,7 +9,7 @@ import (
 var nodePgMigrate = &tool{
 	name:        "node-pg-migrate",
 	rule:        "it runs all pending files in one transaction",
-	marks:       contentMatches(`--[\s-]*(up|down)\s+migration`),
+	marks:       contentMatches(`--[\s-]*up\s+migration`),
 	isAmbiguous: true,
 	isAnonymous: true,
 	identify:    identifyNodePgMigrate,
@@ -45,7 +45,7 @@ func identifyNodePgMigrate(f *file) *migration {
 func parseNodePgMigrate(_ *reader, m *migration, text string) ([]unit, error) {
 	up := nodeUpMarker.FindStringIndex(text)
 	down := nodeDownMarker.FindStringIndex(text)
-	if up == nil && down != nil {
+	if up == nil && down != nil && hasStatement(text[down[0]:]) {
 		return nil, refuse(m.at(text, down[1]), "node-pg-migrate would run this down section too",
 			"Begin the file with the line -- Up Migration.")
 	}

@@ -64,7 +64,9 @@ func (r *reader) readHistory() (*history, error) {
 		if e.Earlier {
 			h.baseline = parseVersion(e.Key)
 		}
-		if !r.tool.hasTextKeys && leadingVersion.FindString(e.Key) == e.Key {
+		if r.tool == liquibase {
+			e.Key = changesetKey(e.Name, e.Key)
+		} else if !r.tool.hasTextKeys && leadingVersion.FindString(e.Key) == e.Key {
 			e.Key = parseVersion(e.Key).String()
 		}
 		h.entries[e.Key] = append(h.entries[e.Key], e)
@@ -75,7 +77,7 @@ func (r *reader) readHistory() (*history, error) {
 // find returns the entry of a migration.
 func (h *history) find(m *migration) (ledger.Entry, bool) {
 	if m.changeset != nil {
-		return findChangeset(m, h.entries[m.changeset.id])
+		return h.findChangeset(m)
 	}
 	for _, key := range append([]string{m.key}, m.aliases...) {
 		if entries := h.entries[key]; len(entries) > 0 {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"foreshadow/sql/lexer"
@@ -16,7 +17,6 @@ var plain = &tool{
 	marks:           func(*file) bool { return false },
 	isAmbiguous:     true,
 	layout:          recursive,
-	skipsDownFiles:  true,
 	identify:        identifyPlain,
 	compare:         comparePlain,
 	readsBOM:        true,
@@ -47,13 +47,16 @@ func comparePlain(a, b *migration) int {
 // noTransaction matches the directives of tools that have no other mark, such as tern and yoyo.
 var noTransaction = regexp.MustCompile(`(?im)^--+\s*(atlas:txmode\s+none|no-transaction|tern: disable-tx|transactional:\s*false)\b`)
 
-func parsePlain(_ *reader, _ *migration, text string) ([]unit, error) {
+func parsePlain(r *reader, m *migration, text string) ([]unit, error) {
 	u := unit{queries: []string{repairComments(text)}, byStatement: true, forbidsTransaction: noTransaction.MatchString(text)}
-	u.transaction = !u.forbidsTransaction
-	for _, p := range splitQuery(text) {
-		if lexer.TransactionControl(p.statement) != lexer.NoControl || lexer.RunsAlone(p.statement) {
-			u.transaction = false
-		}
+
+	pieces := splitQuery(text)
+	controls := slices.ContainsFunc(pieces, func(p piece) bool { return lexer.TransactionControl(p.statement) != lexer.NoControl })
+	runsAlone := slices.ContainsFunc(pieces, func(p piece) bool { return lexer.RunsAlone(p.statement) })
+	u.transaction = !u.forbidsTransaction && !controls && !runsAlone
+	if runsAlone && countStatements(pieces) > 1 && !u.forbidsTransaction && r.Transactions == AsTool {
+		r.remark("%s ran statement by statement, as with psql; it fails with a tool that sends a file as one query or "+
+			"in a transaction", m.name)
 	}
 	return []unit{u}, nil
 }

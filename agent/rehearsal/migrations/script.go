@@ -72,8 +72,6 @@ func (r *reader) writeScript() error {
 // checkUnit refuses queries that the server would reject although the agent accepts them, and down sections that the
 // tool has not recognized.
 func (r *reader) checkUnit(u unit) error {
-	hasStatement := false
-	downMarker := ""
 	for i, query := range u.queries {
 		if offset := invalidOffset(query); offset >= 0 {
 			return refuse(u.place(i, offset), "the text is not valid UTF-8", "Save the file as UTF-8.")
@@ -84,19 +82,13 @@ func (r *reader) checkUnit(u unit) error {
 			}
 		}
 
+		if offset := findDownSection(query); offset >= 0 {
+			return refuseDownSection(u.place(i, offset))
+		}
 		for token := range lexer.Tokens(query) {
-			text := query[token.From:token.To]
-			switch {
-			case token.Kind != lexer.Comment && downMarker != "":
-				return refuse(downMarker, "a down section seems to begin here, and it would run too",
-					"Correct or reword this comment, or name the file's tool with --tool.")
-			case token.Kind != lexer.Comment:
-				hasStatement = true
-			case text[0] == '\\' && r.tool != plain:
+			if query[token.From] == '\\' && r.tool != plain {
 				return refuse(u.place(i, token.From), r.tool.name+" cannot run commands of psql or data for COPY",
 					"Remove them. If psql runs the file, give --tool plain.")
-			case hasStatement && downMarker == "" && isDownMarker(text):
-				downMarker = u.place(i, token.From)
 			}
 		}
 	}

@@ -15,7 +15,8 @@ import (
 var (
 	// toolDownFile matches the names of the down migrations of the supported tools, and downFile the paths of others.
 	toolDownFile = regexp.MustCompile(`(?i)(^|\.)down\.\w+$|^U\d[\d._]*__`)
-	downFile     = regexp.MustCompile(`(?i)(^|[/.])(down|undo|rollback|revert)(\.sql$|s?/)|(^|/)\d+\.undo\.`)
+	downFile     = regexp.MustCompile(`(?i)(^|[/.])(down|undo|rollback|revert)(\.sql$|s?/)|` +
+		`(^|/)(\d+\.undo\.|(down|undo|rollback|revert)[_-]v?\d)`)
 	// downSuffix matches those that are down migrations only if they have a counterpart, unlike 0005_scale_down.sql.
 	downSuffix = regexp.MustCompile(`(?i)[_-](down|undo|rollback|revert)\.sql$`)
 
@@ -49,22 +50,29 @@ func (r *reader) listMigrations() (all []*migration, err error) {
 	if r.isSingle { // a file such as undo.sql is tested if the user names it
 		downs[r.files[0]] = toolDownFile.MatchString(r.files[0].base())
 	}
+	hasMigration := map[string]bool{} // by directory
+	for _, f := range r.files {
+		hasMigration[f.directory()] = hasMigration[f.directory()] || r.tool.runs(f)
+	}
+
 	for _, f := range r.files {
 		m := r.tool.identify(f)
-		if r.tool.layout != recursive && r.tool.home(f) != r.root {
+		isElsewhere := r.tool.layout != recursive && r.tool.home(f) != r.root
+		if isElsewhere || r.isSingle && m != nil && m.isMisnamed {
 			m = nil
 		}
-		if m == nil && !downs[f] {
+		isAttachment := r.tool.layout == nested && hasMigration[f.directory()] && !r.tool.runs(f)
+		if m == nil && !downs[f] && !isAttachment {
 			m = r.strayMigration(f)
 		}
 
 		switch {
-		case downs[f] && (m == nil || r.tool.skipsDownFiles):
+		case downs[f] && (m == nil || r.tool == plain):
 			r.skip(f.relative, "down migration")
 		case m != nil:
 			m.file = f
 			m.name = f.relative
-			if toolDownFile.MatchString(f.base()) {
+			if downs[f] {
 				m.refusal = refuse(f.path, r.tool.name+" would run this down migration", "Move it out of the directory.")
 			}
 			all = append(all, m)
@@ -121,12 +129,6 @@ func (r *reader) strayMigration(f *file) *migration {
 
 	name := f.base()
 	if r.tool.layout == nested && f.directory() != r.root {
-		isInMigration := slices.ContainsFunc(r.files, func(other *file) bool {
-			return other.directory() == f.directory() && r.tool.identify(other) != nil
-		})
-		if isInMigration && r.tool.identify(f) == nil {
-			return nil
-		}
 		name = filepath.Base(f.directory())
 	}
 
@@ -180,12 +182,13 @@ func (r *reader) skipThroughAfter(all []*migration) ([]*migration, error) {
 		return all, nil
 	}
 
+	cleaned := filepath.ToSlash(filepath.Clean(r.After))
 	for i, m := range slices.Backward(all) {
-		names := []string{m.name, m.relative, m.base(), path.Dir(m.relative), path.Dir(m.relative) + "/"}
+		names := []string{m.name, m.relative, m.base(), path.Dir(m.relative)}
 		if m.changeset != nil {
 			names = append(names, m.changeset.id)
 		}
-		if slices.Contains(names, r.After) {
+		if slices.Contains(names, r.After) || slices.Contains(names, cleaned) {
 			for _, earlier := range all[:i+1] {
 				r.skip(earlier.name, "not later than --after")
 			}

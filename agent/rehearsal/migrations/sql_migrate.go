@@ -5,8 +5,6 @@ import (
 	"strings"
 
 	"github.com/rubenv/sql-migrate/sqlparse"
-
-	"foreshadow/sql/lexer"
 )
 
 var sqlMigrate = &tool{
@@ -26,9 +24,9 @@ var sqlMigrate = &tool{
 const sqlMigrateStep = "\n-- +migrate StatementBegin\n%s\n-- +migrate StatementEnd\n"
 
 var (
-	leadingNumber = regexp.MustCompile(`^\d+`)
 	// sqlMigrateSection matches what is meant as the beginning of a section. sql-migrate requires an exact spelling.
 	sqlMigrateSection = regexp.MustCompile(`(?im)^[ \t]*--[ \t]*\+migrate[ \t]+(up|down)\b`)
+	sqlMigrateDown    = regexp.MustCompile(`(?m)^-- \+migrate\s+Down\b`)
 	exactSection      = regexp.MustCompile(`^-- \+migrate [ \t]*(Up|Down)$`)
 )
 
@@ -51,6 +49,10 @@ func parseSQLMigrate(_ *reader, m *migration, text string) ([]unit, error) {
 		}
 	}
 
+	if err := checkUpSection(m.file, text, sqlMigrateDown); err != nil {
+		return nil, err
+	}
+
 	parsed, err := sqlparse.ParseMigration(strings.NewReader(text))
 	if err != nil {
 		problem, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "ERROR: "), "\n")
@@ -58,13 +60,4 @@ func parseSQLMigrate(_ *reader, m *migration, text string) ([]unit, error) {
 	}
 	return []unit{{queries: parsed.UpStatements, comments: ownComments(text),
 		transaction: !parsed.DisableTransactionUp, forbidsTransaction: parsed.DisableTransactionUp}}, nil
-}
-
-func hasStatement(text string) bool {
-	for token := range lexer.Tokens(text) {
-		if token.Kind != lexer.Comment {
-			return true
-		}
-	}
-	return false
 }

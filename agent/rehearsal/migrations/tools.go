@@ -40,12 +40,11 @@ type tool struct {
 	isAmbiguous bool
 	isAnonymous bool
 
-	layout         layout
-	skipsDownFiles bool                     // identify accepts all SQL files, although some are not meant to run
-	identify       func(f *file) *migration // nil for a file that the tool does not run; sets key, version and description
-	compare        func(a, b *migration) int
-	open           func(r *reader) error                                   // reads the tool's settings; may be nil
-	arrange        func(r *reader, all []*migration) ([]*migration, error) // changes the sorted list; may be nil
+	layout   layout
+	identify func(f *file) *migration // nil for a file that the tool does not run; sets key, version and description
+	compare  func(a, b *migration) int
+	open     func(r *reader) error                                   // reads the tool's settings; may be nil
+	arrange  func(r *reader, all []*migration) ([]*migration, error) // changes the sorted list; may be nil
 
 	history      string // the table, a key of ledger.Queries; empty if it cannot be read
 	hasTextKeys  bool   // the table's keys are compared as text, so 01 differs from 1
@@ -102,7 +101,7 @@ func (r *reader) chooseTool() (err error) {
 	r.remark("migration tool: %s (%s); %s", r.tool.name, origin, rule)
 
 	r.root = r.Path
-	if first := r.topmost(r.tool.runs); first != nil && r.tool.layout != recursive {
+	if first := cmp.Or(r.topmost(r.tool.marks), r.topmost(r.tool.runs)); first != nil && r.tool.layout != recursive {
 		r.root = r.tool.home(first)
 	}
 	if r.tool.open != nil {
@@ -124,7 +123,7 @@ func (r *reader) recognizeTool() (chosen *tool, origin string, err error) {
 			candidates = append(candidates, t)
 		}
 	}
-	depth := func(t *tool) int { return len(t.home(marked[t])) }
+	depth := func(t *tool) int { return strings.Count(t.home(marked[t]), string(filepath.Separator)) }
 	slices.SortStableFunc(candidates, func(a, b *tool) int { return cmp.Compare(depth(a), depth(b)) })
 
 	chosen, origin = plain, "none was recognized; --tool names one"
@@ -198,4 +197,10 @@ func numbered(pattern string) func(*file) *migration {
 func (t *tool) runs(f *file) bool {
 	m := t.identify(f)
 	return m != nil && !m.isMisnamed
+}
+
+// misnamed returns a migration that stops the test, for a tool that rejects a directory with such a file.
+func misnamed(f *file, tool string) *migration {
+	return &migration{key: f.base(), isMisnamed: true, refusal: refuse(f.path, tool+" rejects the name of this file",
+		"Begin it with a version number and an underscore, or move the file out of the directory.")}
 }

@@ -51,7 +51,10 @@ func byName(a, b *migration) int { return strings.Compare(a.relative, b.relative
 
 func byKey(a, b *migration) int { return strings.Compare(a.key, b.key) }
 
-var numberOrText = regexp.MustCompile(`\d+|\D+`)
+var (
+	leadingNumber = regexp.MustCompile(`^\d+`)
+	numberOrText  = regexp.MustCompile(`\d+|\D+`)
+)
 
 // compareNaturally orders paths as a person would: 10 follows 9, and case does not matter.
 func compareNaturally(a, b string) int {
