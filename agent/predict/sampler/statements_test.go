@@ -107,6 +107,22 @@ func TestLoadExcludesNestedCallsAndSurvivesResets(t *testing.T) {
 	}
 }
 
+func TestTextsComeFromTheSampledDatabase(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t)
+	pg.CreateDatabase(t, "other")
+	pg.Exec(t, "other", "SELECT 1 AS elsewhere; SELECT 1 AS elsewhere")
+	pg.Exec(t, "postgres", "CREATE EXTENSION pg_stat_statements; SELECT pg_stat_statements_reset(0, oid) FROM pg_database "+
+		"WHERE datname = 'postgres'; SELECT 1 AS here")
+	s, _, clock, _ := start(t, pg.DSN("postgres", "postgres"))
+	round(t, s, clock, 0)
+	round(t, s, clock, 10*time.Second)
+
+	if got := fmt.Sprint(s.Usage()); !strings.Contains(got, "AS here") || strings.Contains(got, "elsewhere") {
+		t.Errorf("usage = %s, want only the text of this database", got)
+	}
+}
+
 func TestLoadIsMeasuredWhenTextsAreTooLarge(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
