@@ -8,7 +8,7 @@ SELECT json_build_object('Object', label, 'Name', c.oid::regclass, 'Rows', reltu
     AND CASE WHEN function = '' THEN indkey[0] = attnum WHEN indkey[0] = 0
       THEN replace(pg_get_indexdef(indexrelid, 1, true), '::text', '') = function || '(' || quote_ident(attname) || ')' END))
 FROM relations c LEFT JOIN LATERAL (
-  SELECT a.attname, attnum, function, greatest(n_distinct, -n_distinct * reltuples) AS n
+  SELECT a.attname, a.attnum, function, greatest(n_distinct, -n_distinct * reltuples) AS n
   FROM pg_attribute a JOIN pg_stats USING (attname) JOIN unnest($3::text[], $4::text[]) u (name, function) ON name = a.attname
   WHERE attrelid = c.oid AND schemaname = nspname AND tablename = relname
     AND (n_distinct NOT BETWEEN 0 AND 20 OR 0.05 > ANY (most_common_freqs))
