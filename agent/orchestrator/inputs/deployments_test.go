@@ -185,3 +185,47 @@ func TestInstanceFollowsDeployments(t *testing.T) {
 		t.Errorf("differences after routine changes = %s, want none", got)
 	}
 }
+
+//suite:newest
+func TestInstanceFollowsNewFormsOfConstraints(t *testing.T) {
+	t.Parallel()
+	if pgtest.Major(t) < 18 {
+		t.Skip("SKIPPED: these constraints exist since PostgreSQL 18")
+	}
+	d := newDeployed(t, `CREATE ROLE app; GRANT CREATE ON SCHEMA public TO app; SET ROLE app;
+		CREATE TABLE events (id int, kind int) PARTITION BY LIST (id); CREATE TABLE events_1 PARTITION OF events DEFAULT;
+		CREATE TABLE rooms (id int4range, during int4range, size int, twice int GENERATED ALWAYS AS (2 * size));
+		CREATE TABLE users (id int PRIMARY KEY, email text, room int4range, during int4range);
+		INSERT INTO rooms VALUES ('[1,2)', '[0,5)', 1)`)
+	d.rebuild(t)
+
+	const constraintsSQL = `SELECT conname || ' ' || replace(pg_get_constraintdef(oid), 'public.', '')
+		FROM pg_constraint WHERE connamespace = 'public'::regnamespace ORDER BY 1`
+	for _, sql := range []string{
+		`ALTER TABLE rooms ADD CONSTRAINT sized NOT NULL size NOT VALID, ADD PRIMARY KEY (id, during WITHOUT OVERLAPS),
+			ADD CHECK (size > 1) NOT ENFORCED;
+		ALTER TABLE users ADD NOT NULL room NO INHERIT, ADD FOREIGN KEY (room, PERIOD during) REFERENCES rooms,
+			ADD CONSTRAINT own FOREIGN KEY (id) REFERENCES users NOT ENFORCED;
+		ALTER TABLE events ADD FOREIGN KEY (id) REFERENCES users NOT VALID, ADD CONSTRAINT known NOT NULL id NOT VALID;
+		ALTER TABLE events_1 ADD CONSTRAINT typed NOT NULL kind`,
+		`ALTER TABLE rooms VALIDATE CONSTRAINT sized; ALTER TABLE events RENAME CONSTRAINT known TO identified;
+		ALTER TABLE users ALTER CONSTRAINT own ENFORCED, ALTER CONSTRAINT users_room_not_null INHERIT`,
+		"ALTER TABLE rooms DROP CONSTRAINT sized; ALTER TABLE events DROP CONSTRAINT identified",
+	} {
+		d.primary.Exec(t, "shop", sql)
+		d.differences(t) // waits for the deployment
+		updated, err := d.builder.Update(t.Context(), d.job)
+		requireNoError(t, err)
+		d.job.Built = updated.Schema
+
+		want, err := catalog.Values[string](t.Context(), d.primary.Conn(t, "shop"), constraintsSQL)
+		requireNoError(t, err)
+		conn, err := d.job.Server.Connect(t.Context(), d.job.Config.Name)
+		requireNoError(t, err)
+		got, err := catalog.Values[string](t.Context(), conn, constraintsSQL)
+		requireNoError(t, errors.Join(err, conn.Close(t.Context())))
+		if diff := gocmp.Diff(want, got); diff != "" {
+			t.Errorf("%s: constraints (-primary +instance):\n%s", sql, diff)
+		}
+	}
+}

@@ -51,9 +51,14 @@ WITH members AS (
     format('ALTER TABLE IF EXISTS %s DROP %I CASCADE', relation, attname), alter_column || 'TYPE ' || type
   FROM columns
   UNION ALL
-  SELECT 5, 'not-null constraint', full_name, rel, attnum, alter_column || 'SET NOT NULL',
-    alter_column || 'DROP NOT NULL', ''
-  FROM columns WHERE attnotnull
+  SELECT 5, 'not-null constraint', format('%s.%I', relation, attname), rel, attnum,
+    CASE WHEN conname <> relname || '_' || attname || '_not_null' OR NOT convalidated OR connoinherit -- since version 18
+      THEN format('%sADD CONSTRAINT %I %s', alter_table, conname, pg_get_constraintdef(k.oid))
+      ELSE format('%sALTER %I SET NOT NULL', alter_table, attname) END,
+    format('%sALTER %I DROP NOT NULL', alter_table, attname), ''
+  FROM relations JOIN pg_attribute ON attrelid = rel
+  LEFT JOIN pg_constraint k ON (conrelid, contype, conkey[1], coninhcount) = (rel, 'n', attnum, 0)
+  WHERE attnotnull AND attnum > 0 AND NOT attisdropped AND relkind IN ('r', 'p', 'f') AND (attislocal OR k.oid IS NOT NULL)
   UNION ALL
   SELECT 6, 'sequence', s.relation, s.rel, 0,
     CASE deptype WHEN 'i' THEN format('%sADD GENERATED %s AS IDENTITY (SEQUENCE NAME %s %s)', alter_column,
