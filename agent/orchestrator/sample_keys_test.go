@@ -71,6 +71,27 @@ func TestSampleFromTheShadowFollowsKeysOfEveryType(t *testing.T) {
 	}
 }
 
+//suite:newest
+func TestSampleKeepsTheParentsOfPeriods(t *testing.T) {
+	t.Parallel()
+	if pgtest.Major(t) < 18 {
+		t.Skip("SKIPPED: foreign keys have periods since PostgreSQL 18")
+	}
+	p := newPrimary(t, `CREATE TABLE rooms (id int4range, during int4range, PRIMARY KEY (id, during WITHOUT OVERLAPS));
+		CREATE TABLE stays (room int4range, during int4range, FOREIGN KEY (room, PERIOD during) REFERENCES rooms);
+		INSERT INTO rooms SELECT int4range(i, i + 1), '[0,9)' FROM generate_series(1, 2000) i;
+		INSERT INTO stays SELECT id, '[1,2)' FROM rooms`)
+	p.growth = map[string]float64{"public.rooms": 2000, "public.stays": 2000}
+	o := newOrchestrator(t, p, nil)
+	build(t, o, "half", map[string]string{"fidelity": "sample", "share": "0.5"})
+
+	got := query(t, enter(t, o, "half", "postgres"),
+		"SELECT count(*) BETWEEN 500 AND 1500, (SELECT convalidated FROM pg_constraint WHERE contype = 'f') FROM stays")
+	if got[0] != "t|t" {
+		t.Errorf("half of the rows, and a valid foreign key = %s, want t|t", got[0])
+	}
+}
+
 func TestSampleReadsEachTableOnceForAnyNumberOfKeys(t *testing.T) {
 	t.Parallel()
 	p := newPrimary(t, `CREATE TABLE parents (id uuid PRIMARY KEY); CREATE TABLE children (parent uuid NOT NULL);

@@ -78,6 +78,7 @@ type ForeignKey struct {
 	ParentName             string // as schema.table
 	Columns, ParentColumns []string
 	MatchFull              bool
+	Period                 bool // the parents must cover the range in the last column
 }
 
 // Check is a check constraint of the table, or of the domain of the column DomainColumn. The expression of a domain's

@@ -15,6 +15,7 @@ type ForeignKey struct {
 	Columns    []string
 	RefColumns []string
 	Indexed    bool // an index begins with the columns
+	Period     bool // see catalog.ForeignKey
 	Inferred   bool // no constraint declares it
 	AsText     bool // the column holds a number or UUID as text
 

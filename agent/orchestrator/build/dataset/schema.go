@@ -114,7 +114,7 @@ func (t *Table) define(c catalog.Table, place Relation, roots map[uint32]*Table)
 	for _, f := range c.ForeignKeys {
 		if parent := roots[f.Parent]; parent != nil {
 			t.ForeignKeys = append(t.ForeignKeys, &ForeignKey{Name: f.Name, Parent: parent, Columns: f.Columns,
-				RefColumns: f.ParentColumns, Indexed: c.Indexed(f.Columns)})
+				RefColumns: f.ParentColumns, Indexed: c.Indexed(f.Columns), Period: f.Period})
 		}
 	}
 }

@@ -56,7 +56,7 @@ func (l *loader) loadSample(ctx context.Context) error {
 
 	s := sample{l, keys, store, relations}
 	for _, t := range l.schema.Tables {
-		t.Sampled = t.TotalRows > SmallTable && !t.Configuration && !s.hasCitextReference(t)
+		t.Sampled = t.TotalRows > SmallTable && !t.Configuration && !s.hasInexactReference(t)
 	}
 
 	for _, t := range l.schema.ParentsFirst() {
@@ -78,11 +78,11 @@ func (l *loader) loadSample(ctx context.Context) error {
 	return s.countParents(ctx)
 }
 
-// hasCitextReference reports whether a foreign key refers to a citext column of t. The store compares keys
-// case-sensitively and would miss such parents.
-func (s sample) hasCitextReference(t *dataset.Table) bool {
+// hasInexactReference reports whether a foreign key refers to a period or a citext column of t. The store finds only
+// equal keys, case-sensitively, and would miss such parents.
+func (s sample) hasInexactReference(t *dataset.Table) bool {
 	for _, f := range s.schema.ReferencesTo(t) {
-		if slices.ContainsFunc(t.Columns, func(c *dataset.Column) bool {
+		if f.Period || slices.ContainsFunc(t.Columns, func(c *dataset.Column) bool {
 			return c.BaseName == "citext" && slices.Contains(f.RefColumns, c.Name)
 		}) {
 			return true

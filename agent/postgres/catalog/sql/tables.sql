@@ -60,7 +60,7 @@ WITH RECURSIVE relations AS (
 ), foreign_keys AS (
   SELECT k.conrelid, json_agg(json_build_object(
     'Name', k.conname, 'Parent', p.oid::bigint, 'ParentName', n.nspname || '.' || p.relname,
-    'MatchFull', k.confmatchtype = 'f',
+    'MatchFull', k.confmatchtype = 'f', 'Period', (to_jsonb(k) ->> 'conperiod')::boolean, -- from version 18 on
     'Columns', ARRAY(SELECT a.attname FROM unnest(k.conkey) WITH ORDINALITY u(attnum, n)
       JOIN pg_catalog.pg_attribute a ON a.attrelid = k.conrelid AND a.attnum = u.attnum ORDER BY u.n),
     'ParentColumns', ARRAY(SELECT a.attname FROM unnest(k.confkey) WITH ORDINALITY u(attnum, n)
