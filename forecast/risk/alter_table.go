@@ -137,6 +137,8 @@ func (a *alteration) subcommand(c *pg.AlterTableCmd) change {
 		return a.addConstraint(c.Def.GetConstraint())
 	case pg.AlterTableType_AT_ValidateConstraint:
 		return a.validate(c)
+	case pg.AlterTableType_AT_AlterConstraint:
+		return a.alterConstraint(c.Def.GetConstraint().GetConname())
 	case pg.AlterTableType_AT_DropConstraint:
 		return a.dropConstraint(c)
 	case pg.AlterTableType_AT_AttachPartition:
@@ -190,11 +192,6 @@ func (a *alteration) alsoLocked(c *pg.AlterTableCmd) {
 		a.step.locks(ShareRowExclusive, a.catalog.identity(a.r, column.Number))
 	case pg.AlterTableType_AT_DropIdentity:
 		a.step.locks(AccessExclusive, a.catalog.identity(a.r, column.Number))
-	case pg.AlterTableType_AT_AlterConstraint:
-		if a.st.newer.unenforced { // NOT ENFORCED drops the triggers
-			con, _ := a.r.constraint(c.Def.GetConstraint().GetConname())
-			a.step.locks(AccessExclusive, a.catalog.relation(con.References))
-		}
 	case pg.AlterTableType_AT_EnableRowSecurity:
 		a.step.breaks(Break{Relation: a.r, How: "empty but for the rows that a policy shows them, unless they own it"})
 	case pg.AlterTableType_AT_ForceRowSecurity:

@@ -123,6 +123,8 @@ type Constraint struct {
 	Type       ConstraintType `json:"type"`
 	Columns    []int16        `json:"columns"`
 	Valid      bool           `json:"valid"`
+	Temporal   bool           `json:"temporal"` // WITHOUT OVERLAPS or PERIOD
+	Unenforced bool           `json:"unenforced"`
 	References uint32         `json:"references"`
 	Referenced []int16        `json:"referenced"`
 	Index      uint32         `json:"index"`

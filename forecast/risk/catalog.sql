@@ -73,6 +73,8 @@ indexes AS (
 constraints AS (
   SELECT k.conrelid, pg_catalog.jsonb_agg(pg_catalog.jsonb_build_object('name', k.conname, 'type', k.contype,
     'columns', coalesce(k.conkey, '{}'), 'valid', k.convalidated,
+           'temporal', pg_catalog.to_jsonb(k) @> '{"conperiod": true}',
+           'unenforced', pg_catalog.to_jsonb(k) @> '{"conenforced": false}',
            'deferral', CASE WHEN k.condeferrable THEN ' DEFERRABLE' ELSE '' END
              || CASE WHEN k.condeferred THEN ' INITIALLY DEFERRED' ELSE '' END,
            'references', k.confrelid::int8, 'referenced', coalesce(k.confkey, '{}'), 'index', k.conindid::int8,

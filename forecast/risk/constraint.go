@@ -217,6 +217,20 @@ func (a *alteration) validate(c *pg.AlterTableCmd) change {
 		work: func(*Relation) Effect { return Effect{Scan: scans, Check: scans && foreign} }}
 }
 
+// alterConstraint checks every row if it enforces a foreign key. NOT ENFORCED drops the triggers of both tables.
+func (a *alteration) alterConstraint(name string) change {
+	con, _ := a.r.constraint(name)
+	referenced := a.catalog.relation(con.References)
+	if a.st.newer.enforced && con.Unenforced {
+		a.step.on(Effect{Lock: ShareRowExclusive, Scan: true}, a.catalog.partitions(referenced)...)
+		return each(Effect{Scan: true, Check: true}, a.r.Kind == kindPartitionedTable)
+	}
+	if a.st.newer.unenforced {
+		a.step.locks(AccessExclusive, referenced)
+	}
+	return catalogOnly(AccessExclusive, false)
+}
+
 // dropConstraint also locks the referenced table of a foreign key, which loses its triggers.
 func (a *alteration) dropConstraint(c *pg.AlterTableCmd) change {
 	con, ok := a.r.constraint(c.Name)

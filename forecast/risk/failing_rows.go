@@ -61,6 +61,10 @@ func (f *filling) subcommandConditions(r *Relation, c *pg.AlterTableCmd) []strin
 		case foreignKeyConstraint:
 			return orphans(r, f.kept(r, con))
 		}
+	case pg.AlterTableType_AT_AlterConstraint:
+		if con, _ := r.constraint(c.Def.GetConstraint().GetConname()); con.Unenforced {
+			return orphans(r, f.kept(r, con))
+		}
 	case pg.AlterTableType_AT_AddConstraint:
 		return f.constraintConditions(r, c.Def.GetConstraint())
 	}
@@ -95,6 +99,13 @@ type link struct {
 // whole reports whether both tables have the columns before the script runs.
 func (l link) whole(r *Relation) bool {
 	return l.parent != nil && r.has(l.columns...) && l.parent.has(l.keys...) && len(l.columns) == len(l.keys)
+}
+
+// isTemporal reports whether the last column is a PERIOD, as it must be if the referenced key is WITHOUT OVERLAPS.
+func (l link) isTemporal() bool {
+	return l.parent != nil && slices.ContainsFunc(l.parent.Constraints, func(c Constraint) bool {
+		return c.Temporal && c.Type != foreignKeyConstraint && containsAll(l.keys, l.parent.names(c.Columns))
+	})
 }
 
 // kept returns the link for an existing foreign key.
@@ -177,8 +188,31 @@ func orphans(r *Relation, l link) []string {
 	for i, key := range l.keys {
 		matches = append(matches, "referenced."+quote.Ident(key)+" = "+r.quoted()+"."+quote.Ident(l.columns[i]))
 	}
-	return []string{fmt.Sprintf(" WHERE %s AND NOT EXISTS (SELECT 1 FROM %s AS referenced WHERE %s)",
-		perColumn(l.columns, "%s IS NOT NULL", " AND "), l.parent.quoted(), strings.Join(matches, " AND "))}
+	var coverage string
+	if last := len(l.keys) - 1; l.isTemporal() { // the referenced rows must cover the period together
+		key := "referenced." + quote.Ident(l.keys[last])
+		period := r.quoted() + "." + quote.Ident(l.columns[last])
+		matches[last] = key + " && " + period
+		coverage = " HAVING range_agg(" + key + ") @> " + period
+	}
+	return []string{fmt.Sprintf(" WHERE %s AND NOT EXISTS (SELECT 1 FROM %s AS referenced WHERE %s%s)",
+		perColumn(l.columns, "%s IS NOT NULL", " AND "), l.parent.quoted(), strings.Join(matches, " AND "), coverage)}
+}
+
+// overlapping returns a condition for rows that violate a key WITHOUT OVERLAPS, other than duplicates. It returns "" if
+// the table lacks a column.
+func overlapping(r *Relation, columns []string) string {
+	if !r.has(columns...) {
+		return ""
+	}
+
+	var same string
+	for _, c := range collect(columns[:len(columns)-1], quote.Ident) {
+		same += "other." + c + " = " + r.quoted() + "." + c + " AND "
+	}
+	return quote.Fill(` WHERE EXISTS (SELECT 1 FROM {table} AS other WHERE {same}(isempty({table}.{period})
+		OR other.{period} && {table}.{period} AND other.{period} <> {table}.{period}))`,
+		quote.Fields{"table": r.quoted(), "period": quote.Ident(columns[len(columns)-1]), "same": same})
 }
 
 // extremes returns conditions for the values least likely to fit a new type: the longest, the smallest and the largest.

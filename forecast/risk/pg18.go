@@ -15,6 +15,8 @@ type pg18Syntax struct {
 	unenforced bool // NOT ENFORCED
 	notNull    bool // ADD [CONSTRAINT c] NOT NULL column, parsed as a CHECK
 	overlaps   bool // a key WITHOUT OVERLAPS
+	enforced   bool // ALTER CONSTRAINT ... ENFORCED
+	period     bool // a foreign key with PERIOD
 	other      bool // syntax that does not affect the assessment
 }
 
@@ -79,9 +81,12 @@ func (t *translation) word18(i int, clause string, depth int) {
 		t.replace(&t.newer.unenforced, i-1, i, "")
 	case t.has(i-1, "no inherit") && clause == "alter constraint":
 		t.replace(other, i-1, i, "")
+	case t.has(i, "enforced") && clause == "alter constraint":
+		t.replace(&t.newer.enforced, i, i, "")
+	case t.has(i, "period") && t.has(i+2, ")") && t.ofForeignKey(i):
+		t.replace(&t.newer.period, i, i, "")
 	case t.has(i, "enforced"), t.has(i, "inherit") && clause == "alter constraint",
-		t.has(i, "only") && slices.Contains([]string{"analyze", "analyse", "vacuum"}, t.word(0)),
-		t.has(i, "period") && t.has(i+2, ")") && t.ofForeignKey(i):
+		t.has(i, "only") && slices.Contains([]string{"analyze", "analyse", "vacuum"}, t.word(0)):
 		t.replace(other, i, i, "")
 	case t.has(i, "without overlaps"):
 		t.replace(&t.newer.overlaps, i, i+1, "")

@@ -106,6 +106,10 @@ func uniqueCheck(terms []string, nullsAreEqual bool) RowCheck {
 
 func (f *checkFinder) addSubcommand(st *statement, r *Relation, cmd *pg.AlterTableCmd) {
 	con := cmd.GetDef().GetConstraint()
+	if st.newer.period && con.GetPktable() != nil && !f.added(con).isTemporal() { // the script adds the referenced key
+		f.addCheck(st, r, RowCheck{})
+		return
+	}
 	if con.GetSkipValidation() {
 		f.unvalidated[r.Name+" "+con.Conname] = con
 		return
@@ -131,6 +135,12 @@ func (f *checkFinder) addSubcommand(st *statement, r *Relation, cmd *pg.AlterTab
 		return
 	case pg.AlterTableType_AT_SetNotNull, pg.AlterTableType_AT_ValidateConstraint, pg.AlterTableType_AT_AddConstraint:
 		conditions = f.subcommandConditions(r, cmd)
+	case pg.AlterTableType_AT_AlterConstraint:
+		if !st.newer.enforced {
+			return
+		}
+		conditions = f.subcommandConditions(r, cmd)
+		con = f.unvalidated[r.Name+" "+con.Conname]
 	default:
 		return
 	}
@@ -138,6 +148,9 @@ func (f *checkFinder) addSubcommand(st *statement, r *Relation, cmd *pg.AlterTab
 	switch keys := pgquery.Strings(con.GetKeys()); {
 	case len(keys) > 0:
 		f.addCheck(st, r, uniqueCheck(collect(keys, quote.Ident), con.NullsNotDistinct))
+		if st.newer.overlaps {
+			f.addCheck(st, r, RowCheck{where: overlapping(r, keys)})
+		}
 		if con.Contype == pg.ConstrType_CONSTR_UNIQUE {
 			return
 		}
@@ -166,8 +179,8 @@ func (f *checkFinder) addCheck(st *statement, r *Relation, check RowCheck) {
 		}
 	}
 
-	// A key does not extend to inheritance children, and the parse tree omits the syntax of PostgreSQL 18.
-	if r.Kind == kindTable && len(r.Children) > 0 || st.newer.any() {
+	// A key does not extend to inheritance children.
+	if r.Kind == kindTable && len(r.Children) > 0 {
 		check.where = ""
 	}
 	check.Statement = st.text
@@ -195,8 +208,8 @@ func (f *checkFinder) recordChanges(st *statement) {
 			table := st.node.GetAlterTableStmt().GetRelation()
 			if r := f.catalog.named(table); isPlainCast(n) {
 				f.cast[r] = append(f.cast[r], quote.Ident(n.Name))
-			} else if def := n.GetDef().GetColumnDef(); def != nil {
-				mark(table, cmp.Or(n.Name, def.Colname))
+			} else if def := n.GetDef().GetColumnDef(); def != nil || n.Subtype == pg.AlterTableType_AT_SetExpression {
+				mark(table, cmp.Or(n.Name, def.GetColname()))
 			}
 		case *pg.InsertStmt, *pg.DeleteStmt, *pg.MergeStmt, *pg.CopyStmt, *pg.CreateStmt:
 			mark(n.(interface{ GetRelation() *pg.RangeVar }).GetRelation(), "")

@@ -22,7 +22,7 @@ import (
 )
 
 // mayValidate matches all scripts that validate a constraint. The others need no queries.
-var mayValidate = regexp.MustCompile(`(?is)\bunique\b|\balter\b.*\b(null|check|references|primary|validate)\b`)
+var mayValidate = regexp.MustCompile(`(?is)\bunique\b|\balter\b.*\b(null|check|references|primary|validate|enforced)\b`)
 
 // constraintChecker checks a migration's constraints on today's captured rows, with the privileges of the test's login.
 type constraintChecker struct{ t *measurement }

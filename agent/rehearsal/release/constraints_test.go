@@ -103,3 +103,60 @@ func TestConstraintsAreJudgedOnCapturedRows(t *testing.T) {
 		run(first.FindStep(rehearsal.PhaseRepeat).Text, 0, applied)
 	})
 }
+
+const staysSQL = `SET search_path = public;
+CREATE TABLE rooms (id int4range, during int4range, PRIMARY KEY (id, during WITHOUT OVERLAPS));
+INSERT INTO rooms VALUES ('[1,2)', '[0,5)'), ('[1,2)', '[5,20)');
+CREATE TABLE stays (id int PRIMARY KEY, room int4range, during int4range, payer int,
+	CONSTRAINT paid FOREIGN KEY (payer) REFERENCES stays NOT ENFORCED);
+INSERT INTO stays VALUES (1, '[1,2)', '[1,9)', 1);
+ALTER TABLE stays ADD CONSTRAINT open FOREIGN KEY (room, PERIOD during) REFERENCES rooms NOT VALID;`
+
+func TestNewFormsOfConstraintsAreCheckedOnCapturedRows(t *testing.T) {
+	t.Parallel()
+	if pgtest.Major(t) < 18 {
+		t.Skip("SKIPPED: these constraints exist since PostgreSQL 18")
+	}
+	conn := pgtest.Start(t).Conn(t, "postgres")
+	run := func(sql string) error {
+		_, err := conn.Exec(t.Context(), sql)
+		return err
+	}
+	if err := run(staysSQL); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, row := range []string{"'[1,2)', '[9,12)', 1", "'[1,2)', '[8,12)', 3", "'[1,2)', 'empty', NULL",
+		"'[1,2)', '[20,21)', 1"} {
+		for _, change := range []string{"ADD CONSTRAINT n NOT NULL payer NO INHERIT", "ADD CHECK (payer < 3) ENFORCED",
+			"ALTER CONSTRAINT paid ENFORCED", "ADD UNIQUE (room, during WITHOUT OVERLAPS)", "VALIDATE CONSTRAINT open",
+			"ADD FOREIGN KEY (room, PERIOD during) REFERENCES rooms (id, PERIOD during)"} {
+			sql := "ALTER TABLE stays " + change
+			script, err := risk.Parse(sql)
+			if err == nil {
+				err = run("BEGIN; SET LOCAL session_replication_role = replica; INSERT INTO stays VALUES (2, " + row + ")")
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			described, err := readCatalog(t.Context(), script, conn)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			var got bool
+			for _, check := range script.RowChecks(described) {
+				violated, known := check.Search(t.Context(), func(ctx context.Context, sql string, _ int) (string, error) {
+					return capturedServer{conn}.ReadRows(ctx, "", "", sql, 0)
+				})
+				got = got || violated || !known
+			}
+			if err := run(sql); got != (err != nil) {
+				t.Errorf("%s with (%s): violated or unknown = %t, but the server returns %v", change, row, got, err)
+			}
+			if err := run("ROLLBACK"); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}
