@@ -34,12 +34,34 @@ func checkHost(ctx context.Context, dsn, binDir string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	warnOfUntested(primary, out)
+
 	host, err := postgres.FindInstallation(binDir, primary.Major)
 	if err != nil {
 		return err
 	}
 	compareSoftware(ctx, primary, host, out)
 	return nil
+}
+
+// newestTestedMajor is the newest version in scripts/majors.
+const newestTestedMajor = 18
+
+// untestedExtensions change how tables are stored and replicated.
+var untestedExtensions = map[string]string{"timescaledb": "TimescaleDB", "citus": "Citus"}
+
+func warnOfUntested(primary catalog.Software, out io.Writer) {
+	if primary.Major > newestTestedMajor {
+		fmt.Fprintf(out, "warning: this release is tested only up to PostgreSQL %d and the primary has %d, so answers and "+
+			"verdicts may be wrong\n", newestTestedMajor, primary.Major)
+	}
+
+	for _, name := range primary.Extensions {
+		if product, untested := untestedExtensions[name]; untested {
+			fmt.Fprintf(out, "warning: this release is not tested with %s, so its tables may be captured incompletely, and "+
+				"answers and verdicts about them may be wrong\n", product)
+		}
+	}
 }
 
 func compareSoftware(ctx context.Context, primary catalog.Software, host postgres.Installation, out io.Writer) {

@@ -38,6 +38,22 @@ func TestCheckNamesThePackagesThatTheHostLacks(t *testing.T) {
 	}
 }
 
+func TestCheckWarnsOfUntestedSoftware(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	warnOfUntested(catalog.Software{Major: 18, Extensions: []string{"hstore"}}, &out)
+	if out.Len() > 0 {
+		t.Errorf("output for tested software = %q, want none", &out)
+	}
+
+	warnOfUntested(catalog.Software{Major: 19, Extensions: []string{"citus", "timescaledb"}}, &out)
+	for _, want := range []string{"the primary has 19", "with Citus", "with TimescaleDB"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("output = %q, want it to contain %q", &out, want)
+		}
+	}
+}
+
 func TestCopyCostProbesTheNearestDirectoryAndLeavesNoFiles(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
