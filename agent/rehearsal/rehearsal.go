@@ -60,6 +60,8 @@ type Source struct {
 	Lineages []change.Lineage
 	// SchemaChanges returns the changes of tables and columns since capture began, oldest first. It may be nil.
 	SchemaChanges func(ctx context.Context) (from time.Time, events []forecast.SchemaEvent, err error)
+	// Activity reads the primary's table counters, as catalog.ReadActivity does. It may be nil, and requires Usage.
+	Activity func(ctx context.Context) ([]catalog.Activity, error)
 	// Cluster reads the properties of the primary that matter for an upgrade.
 	Cluster func(ctx context.Context) (catalog.Cluster, error)
 }

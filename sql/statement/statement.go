@@ -63,6 +63,9 @@ type Relation struct {
 	node *pg.RangeVar
 }
 
+// HasAlias reports whether the statement gives the relation an alias.
+func (r Relation) HasAlias() bool { return r.node.GetAlias() != nil }
+
 // Parameter describes the use of $Number. If a parameter is used twice, the more informative use applies.
 type Parameter struct {
 	Number   int

@@ -86,7 +86,19 @@ func (p *Provider) Rehearsal(name string) (rehearsal.Source, error) {
 		SystemID: p.o.Databases.SystemID(), Growth: d.Predictor.LoadGrowth, SchemaChanges: d.Shadow.ShapeChanges, Readings: d.Shadow.Readings,
 		Written: d.Shadow.Transactions, Past: shadowHistory{d.Shadow}, Raised: state.Identity.Shift, Usage: d.Sampler.Usage,
 		Lineages: d.Shadow.Lineages(),
+		Activity: func(ctx context.Context) ([]catalog.Activity, error) { return p.readActivity(ctx, name) },
 		Cluster:  func(ctx context.Context) (catalog.Cluster, error) { return p.readCluster(ctx, name) }}, err
+}
+
+func (p *Provider) readActivity(ctx context.Context, name string) ([]catalog.Activity, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	conn, err := database.Connect(ctx, p.o.Settings, name, statisticsSession)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	return catalog.ReadActivity(ctx, conn)
 }
 
 func (p *Provider) readCluster(ctx context.Context, name string) (catalog.Cluster, error) {

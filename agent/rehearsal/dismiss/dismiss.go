@@ -3,6 +3,7 @@
 package dismiss
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"regexp"
 	"strings"
@@ -14,6 +15,9 @@ import (
 const File = ".foreshadow-dismiss"
 
 var statementID = regexp.MustCompile(`^[0-9a-f]{12}$`)
+
+// ID returns the identifier of a statement, or of a doubt about a change, by its text.
+func ID(text string) string { return fmt.Sprintf("%.6x", sha256.Sum256([]byte(text))) }
 
 // Parse returns the statement identifiers in a text. Whitespace separates them, and # begins a comment.
 func Parse(text string) (ids []string, err error) {

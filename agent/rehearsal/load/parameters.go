@@ -132,3 +132,6 @@ func Check(params map[string]string) error {
 	_, err := ReadOptions(params)
 	return err
 }
+
+// Dismissed returns the identifiers in the parameter dismiss.
+func (o Options) Dismissed() []string { return o.dismissed }

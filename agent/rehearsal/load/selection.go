@@ -3,7 +3,6 @@ package load
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"maps"
 	"regexp"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/dismiss"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/forecast"
 	"foreshadow/sql/statement"
@@ -102,7 +102,7 @@ func (c *candidate) isLoad() bool { return c.class == current || c.class == occa
 
 // id identifies a statement by its text. PostgreSQL's query ID changes with a restore or a major upgrade.
 func (c *candidate) id() string {
-	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(cmp.Or(c.parsed.Text, c.Text))))
+	return dismiss.ID(cmp.Or(c.parsed.Text, c.Text))
 }
 
 // Subject returns a statement's command and first table, which a tester may see.

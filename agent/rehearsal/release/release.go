@@ -248,7 +248,13 @@ func (t *measurement) testMigration(ctx context.Context) (err error) {
 	if t.losses.before, err = readTableStates(ctx, t.candidate); err != nil {
 		return err
 	}
+	if t.Shared.Before, err = readObjects(ctx, t); err != nil {
+		return err
+	}
 	if err := t.migrateUnderLoad(ctx); err != nil || t.stopped {
+		return err
+	}
+	if t.Shared.After, err = readObjects(ctx, t); err != nil {
 		return err
 	}
 	if err := t.losses.record(ctx, t); err != nil {

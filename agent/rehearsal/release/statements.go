@@ -25,6 +25,10 @@ func (t *measurement) selectLoad(ctx context.Context, instance host.Details) (er
 	if t.Projection, err = load.Project(ctx, t.runner, t.source, instance.Horizon, o, true); err != nil {
 		return err
 	}
+	t.Dismissed = o.Dismissed()
+	if o.Projected && !t.Kind.ChangesServer() {
+		t.Shared = readTableActivity(ctx, t.source, t.runner.Now())
+	}
 	t.Projection.AddRare()
 	t.SetsSearchPath = t.Projection.SetsSearchPath()
 	return nil

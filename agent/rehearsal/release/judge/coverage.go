@@ -44,13 +44,17 @@ type coverage struct {
 	share              float64 // of the primary's time that was judged; NaN if its load was not used
 	unaffectedShare    float64 // of that time, in unjudged statements that the change cannot affect
 	replanned, results int
-	reshaped           int // statements with other result columns
+	reshaped           int  // statements with other result columns
+	mayBeIncomplete    bool // the primary may have statements that pg_stat_statements hides
 }
 
 func (c coverage) String() string {
 	text := fmt.Sprintf("judged %d of %d statements", c.judged, c.total)
 	if math.IsNaN(c.share) {
 		return text + "; the primary's load was not replayed"
+	}
+	if c.mayBeIncomplete {
+		return text + ", but their query IDs may also stand for others"
 	}
 	return fmt.Sprintf("%s, %.0f %% of the primary's time", text, math.Floor(100*c.share+1e-9))
 }

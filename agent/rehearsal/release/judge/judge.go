@@ -81,6 +81,7 @@ func Decide(record Record, limits Limits) Result {
 	judgeIndexGaps(&j)
 	judgeDifferences(&j)
 	judgeSameNames(&j)
+	judgeSharedIDs(&j)
 	j.judgeCoverage()
 
 	decisive := questionResult(&j, j.decisiveObjection())

@@ -51,6 +51,9 @@ type Record struct {
 	UntypedParameters bool // the application leaves the types of parameters to the server
 	SetsSearchPath    bool // sessions of the primary choose their schemas, which pg_stat_statements does not record
 
+	Shared    SharedIDs
+	Dismissed []string // identifiers of statements and of doubts
+
 	// The load. Statements are identified by their index in Projection.
 	Projection *load.Projection
 	Skipped    []workload.Skipped
@@ -155,9 +158,10 @@ type Comparison struct {
 	Kind          ComparisonKind
 	Before, After *workload.Probe
 	Skipped       workload.Skipped
-	Uses          []workload.Use   // before the change; empty if unknown
-	Recheck       workload.Recheck // set if no call succeeded before the change
-	ResultKnown   bool             // the result is repeatable, and was compared
+	Uses          []workload.Use    // before the change; empty if unknown
+	Sources       []workload.Source // likewise
+	Recheck       workload.Recheck  // set if no call succeeded before the change
+	ResultKnown   bool              // the result is repeatable, and was compared
 	ResultChanged bool
 }
 
