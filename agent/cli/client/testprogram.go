@@ -19,7 +19,7 @@ import (
 // command returns the user's command. Its output goes to standard error, because standard output is for the report.
 func (c testCommand) command(t terminal.Streams) migrator.Command {
 	return migrator.Command{Args: c.program, Env: os.Environ(), Route: migrator.Route(c.Connect), Isolate: c.Isolate,
-		Dir: os.DirFS("."), Keep: c.Keep, Input: t.In, Output: t.Err}
+		Dir: migrator.WorkingDirectory{}, Keep: c.Keep, Input: t.In, Output: t.Err}
 }
 
 // runProgram starts a test with the statement start, runs the user's command on its copy, and returns the report.

@@ -40,7 +40,7 @@ const (
 // Command is a migration tool's command.
 type Command struct {
 	Args, Env []string
-	Dir       fs.FS    // the working directory, for its .env files; may be nil
+	Dir       fs.FS    // WorkingDirectory, for its .env files; may be nil
 	Keep      []string // variables that are not redirected, and .env files that cause no refusal
 	Route     Route
 	Isolate   bool // run it in a network namespace that contains only the proxy

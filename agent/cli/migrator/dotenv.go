@@ -3,6 +3,7 @@ package migrator
 import (
 	"errors"
 	"io/fs"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,8 +15,6 @@ import (
 // exporting the same name. Their syntaxes differ, so checkDotenv searches for the addresses that this reader misses.
 
 var (
-	dotenvIgnored = regexp.MustCompile(`\.(example|sample|template|dist|swp)$`)
-
 	// dotenvEncoding makes the ASCII characters of UTF-16 and UTF-32 readable, even in a file that mixes encodings.
 	dotenvEncoding = strings.NewReplacer("\x00", "", "\xff\xfe", "", "\xfe\xff", "", "\ufeff", "")
 	dotenvLineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u2028", "\n", "\u2029", "\n")
@@ -43,16 +42,14 @@ type dotenvLine struct {
 }
 
 // withDotenv returns the command with the variables of its .env files, or an error if they could lead it to another
-// database. It reads the files of all environments, because it cannot tell which one a tool selects.
+// database.
 func (c Command) withDotenv() (Command, error) {
 	if c.Dir == nil {
 		return c, nil
 	}
 
 	var lines []dotenvLine
-	others, _ := fs.Glob(c.Dir, ".env.*") // the pattern is valid
-	others = slices.DeleteFunc(others, func(file string) bool { return file == ".env.local" || dotenvIgnored.MatchString(file) })
-	for _, file := range append([]string{".env.local", ".env"}, others...) {
+	for _, file := range c.dotenvFiles() {
 		text, err := readDotenv(c.Dir, file)
 		if err != nil && !c.exemptsFile(file) {
 			return c, sqlerr.New(sqlerr.InvalidParameterValue, "could not search %s for database addresses: %v", file, err).
@@ -90,6 +87,7 @@ func readDotenv(dir fs.FS, file string) (string, error) {
 
 // parseDotenv reads every line on its own, even within a quoted value, because libraries disagree on where one ends.
 func parseDotenv(file, text string) (lines []dotenvLine) {
+	values := map[string]string{}
 	for raw := range strings.Lines(text) {
 		line := dotenvLine{file: file, number: len(lines) + 1}
 		line.rest = dotenvComment.ReplaceAllString(strings.TrimSuffix(raw, "\n"), "")
@@ -99,10 +97,28 @@ func parseDotenv(file, text string) (lines []dotenvLine) {
 		}
 
 		line.lastNumber = line.number + strings.Count(line.value, "\n")
+		line.value = resolveAlias(line.value, values)
+		values[line.name] = line.value
 		lines = append(lines, line)
 		text = text[len(raw):]
 	}
 	return lines
+}
+
+// maxAliasLength limits the expansion of references, which can grow exponentially.
+const maxAliasLength = 4096
+
+// resolveAlias expands a value that holds an address only through references to earlier values of its file. Some
+// libraries take those from the file, even if the variable is exported.
+func resolveAlias(value string, earlier map[string]string) string {
+	if len(findConnStrings(value)) > 0 || len(value) > maxAliasLength {
+		return value
+	}
+	expanded := os.Expand(value, func(name string) string { return earlier[name] })
+	if len(expanded) > maxAliasLength || len(findConnStrings(expanded)) == 0 {
+		return value
+	}
+	return expanded
 }
 
 // parseDotenvValue takes the text after a name, up to the line's comment and up to the end of the file.

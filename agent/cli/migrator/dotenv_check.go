@@ -12,6 +12,8 @@ var (
 	// shellName matches the names that reach a tool through a shell, as under npx. dash drops all other variables.
 	shellName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 
+	dotenvOverride = regexp.MustCompile(`(?i)^DOTENV_(CONFIG_)?OVERRIDE=(true|1|yes|on)$`)
+
 	// dotenvWord captures a word and the = that may follow it.
 	dotenvWord     = regexp.MustCompile(`([\w.-]+)(=?)`)
 	nameSeparators = strings.NewReplacer(".", "_", "-", "_")
@@ -23,11 +25,19 @@ var (
 
 func (c Command) exemptsFile(file string) bool { return c.Isolate || slices.Contains(c.Keep, file) }
 
+// prefersDotenv reports whether the command's variables tell dotenv to override them with the file's values.
+func (c Command) prefersDotenv() bool {
+	return slices.ContainsFunc(slices.Concat(c.Env, c.Args), dotenvOverride.MatchString)
+}
+
 // checkDotenv refuses every address in the text of the .env files, except in the value of a variable that the command
 // gets from this process or that the user has exempted.
 func (c Command) checkDotenv(lines []dotenvLine) error {
 	environment, _ := c.redirectEnvironment(Address{Host: "copy", Port: "1", Database: "d", User: "u", Password: "p"})
 	exported := namesWithValues(slices.Concat(environment, c.Args))
+	if c.prefersDotenv() {
+		exported = nil
+	}
 	isSafe := func(name string) bool { return exported[name] && shellName.MatchString(name) || c.keeps(name) }
 	namesDatabase := slices.ContainsFunc(lines, func(l dotenvLine) bool { return plainDatabase.MatchString(l.text()) })
 	hasPrefixedHost := len(c.addressPrefixes()) > 1 // the first prefix is always PG
@@ -89,6 +99,8 @@ func (c Command) refuseDotenv(line dotenvLine) error {
 	remedy := "Write it as NAME=URL or DB_HOST=HOST, with only letters, digits and underscores in the name, or add --isolate."
 	if c.runsElsewhere() {
 		remedy = "Addresses in .env files are not redirected for a container or a remote command."
+	} else if c.prefersDotenv() {
+		remedy = "Unset DOTENV_OVERRIDE and DOTENV_CONFIG_OVERRIDE, which make the file override the copy's address."
 	}
 	return sqlerr.New(sqlerr.InvalidParameterValue,
 		"line %d of %s contains a database address that cannot be redirected, so the command was not run", line.number, line.file).

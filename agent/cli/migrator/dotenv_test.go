@@ -1,8 +1,11 @@
 package migrator
 
 import (
+	"errors"
 	"io/fs"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -33,6 +36,8 @@ func TestAddressesInDotenvFilesAreOverridden(t *testing.T) {
 			want: "A=pg://u:p@copy:1/d B=pg://u:p@copy:1/d"},
 		{name: "UTF-16", files: files{".env": "\xff\xfe" + strings.Join(strings.Split("A=pg://db\r\n", ""), "\x00")},
 			exported: []string{"A="}, want: "A=pg://u:p@copy:1/d"},
+		{name: "alias", files: files{".env": "A=pg://db\nB=${A}?schema=s\nC=$A\nD=${E}"},
+			want: "A=pg://u:p@copy:1/d B=pg://u:p@copy:1/d?schema=s C=pg://u:p@copy:1/d"},
 		{name: "comments", files: files{".env": " # pg://db\n;A=pg://db\n// DB_HOST\nB=1\t# pg://db\nC='x'#pg://db\nhost=::"}},
 		{name: "standard variables", files: files{".env": "DATABASE_URL=pg://db?schema=s\nPGHOST=db"}},
 		{name: "other services", files: files{".env": "KEPT=pg://db\nREDIS_HOST=cache\nTOKEN=secret"}},
@@ -54,6 +59,31 @@ func TestAddressesInDotenvFilesAreOverridden(t *testing.T) {
 		if got := strings.Join(added, " "); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
+	}
+}
+
+func TestDotenvFilesAreFoundWhereToolsLookForThem(t *testing.T) { // not parallel, because it changes the directory
+	root := t.TempDir()
+	for _, name := range []string{".env", "app/backend/.env", "app/config/prod.env", "app/named", "app/other/.env"} {
+		path := filepath.Join(root, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Chdir(filepath.Join(root, "app"))
+
+	command := Command{Args: []string{"tool", "--env-file=config/prod.env", "backend/manage.py"},
+		Env: []string{"DOTENV_CONFIG_PATH=named"}, Dir: WorkingDirectory{}}
+	if got, want := command.dotenvFiles(), []string{"named", "config/prod.env", "backend/.env", "../.env"}; !slices.Equal(got, want) {
+		t.Errorf("files = %q, want %q", got, want)
+	}
+}
+
+func TestDotenvFileThatOverridesVariablesIsRefused(t *testing.T) {
+	t.Parallel()
+	command := Command{Args: []string{"true"}, Env: []string{"DOTENV_CONFIG_OVERRIDE=true"}, Dir: dotenvDir("A=pg://db")}
+	if err := command.Check(t.Context()); err == nil || !strings.Contains(err.Error(), "line 1 of .env") {
+		t.Errorf("got %v, want a refusal of line 1", err)
 	}
 }
 
