@@ -8,14 +8,14 @@ import (
 	"strings"
 
 	"foreshadow/agent/rehearsal/dismiss"
-	"foreshadow/agent/rehearsal/migrations"
+	"foreshadow/cluster/textfile"
 	"foreshadow/sql/sqlerr"
 )
 
 // withDismissed returns the test's parameters, including the statements that the team's file dismisses.
 func (c testCommand) withDismissed() (map[string]string, error) {
 	path := cmp.Or(c.DismissFile, dismiss.File)
-	text, err := migrations.ReadText(path)
+	text, err := textfile.Read(path)
 	if c.DismissFile == "" && errors.Is(err, fs.ErrNotExist) {
 		return c.With, nil
 	}
@@ -23,7 +23,7 @@ func (c testCommand) withDismissed() (map[string]string, error) {
 		return nil, err
 	}
 
-	ids, err := dismiss.Parse(text)
+	ids, err := dismiss.Parse(string(text))
 	if err != nil {
 		e := sqlerr.From(err)
 		return nil, sqlerr.New(e.Code, "%s: %s", path, e.Message).WithHint("%s", e.Hint)

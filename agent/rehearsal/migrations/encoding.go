@@ -2,7 +2,6 @@ package migrations
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"unicode/utf8"
 
@@ -13,15 +12,7 @@ import (
 
 const byteOrderMark = "\ufeff"
 
-// ReadText reads a file without its byte order mark, and converts UTF-16 to UTF-8.
-func ReadText(name string) (string, error) {
-	content, err := os.ReadFile(name)
-	if err != nil {
-		return "", err
-	}
-	return decodeText(name, string(content))
-}
-
+// decodeText removes a byte order mark, and converts UTF-16 to UTF-8 even if it has none.
 func decodeText(name, content string) (string, error) {
 	if !isUTF16(content) {
 		return strings.TrimPrefix(content, byteOrderMark), nil

@@ -10,6 +10,8 @@ import (
 
 	"github.com/BurntSushi/toml"
 	"github.com/magiconair/properties"
+
+	"foreshadow/cluster/textfile"
 )
 
 // settingsDirectories returns where a tool's settings are searched, in increasing precedence. Tools read the working
@@ -40,14 +42,14 @@ func readSettings(directories []string, names ...string) (map[string]string, err
 // readSettingsFile reads a file in TOML or in the format of Java's properties. Keys are lowercased, and those of nested
 // tables are joined with dots.
 func readSettingsFile(name string) (map[string]string, error) {
-	text, err := ReadText(name)
+	text, err := textfile.Read(name)
 	if err != nil {
 		return nil, err
 	}
 
 	values := map[string]any{}
 	if filepath.Ext(name) == ".toml" {
-		err = toml.Unmarshal([]byte(text), &values)
+		err = toml.Unmarshal(text, &values)
 	} else {
 		err = unmarshalProperties(text, values)
 	}
@@ -60,9 +62,9 @@ func readSettingsFile(name string) (map[string]string, error) {
 	return settings, nil
 }
 
-func unmarshalProperties(text string, values map[string]any) error {
+func unmarshalProperties(text []byte, values map[string]any) error {
 	loader := properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}
-	parsed, err := loader.LoadBytes([]byte(text))
+	parsed, err := loader.LoadBytes(text)
 	if err != nil {
 		return err
 	}
