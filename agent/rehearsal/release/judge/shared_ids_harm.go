@@ -120,5 +120,7 @@ func (f harmFinder) restricts(l lookalike, o catalog.Object) bool {
 
 // hasPart reports whether the changes include another kind of object for the column of o.
 func hasPart(changes map[string][]catalog.Object, o catalog.Object, kind string) bool {
-	return slices.ContainsFunc(changes[o.Relation], func(c catalog.Object) bool { return c.Kind == kind && c.Column == o.Column })
+	return slices.ContainsFunc(changes[o.Relation], func(c catalog.Object) bool {
+		return c.Kind == kind && c.Column == o.Column
+	})
 }
