@@ -20,18 +20,23 @@ func (r Rehearser) StartTest(ctx context.Context, login engine.Login, st ast.Sta
 		return nil, err
 	}
 
-	request := release.Request{Instance: st.Name, User: login.User, Role: role, Tester: tester, Params: st.Params.Map()}
-	test, err := release.StartCommand(ctx, r.runner, request, func() error {
-		if login.Account == "" {
-			return r.instances.mayTest(login, st.Name)
-		}
-		_, err := r.instances.Orchestrator.Registry.Source(st.Name)
-		return err
-	})
+	test, err := release.StartCommand(ctx, r.runner, release.Request{Instance: st.Name, User: login.User, Role: role,
+		Tester: tester, Params: st.Params.Map(), Authorize: r.authorization(login, st.Name)})
 	if err != nil {
 		return nil, err
 	}
 	return openTest{test}, nil
+}
+
+// authorization returns a function that fails once an instance is dropped, or a login loses the right to test on it.
+func (r Rehearser) authorization(login engine.Login, instance string) func() error {
+	return func() error {
+		if login.Account == "" {
+			return r.instances.mayTest(login, instance)
+		}
+		_, err := r.instances.Orchestrator.Registry.Source(instance)
+		return err
+	}
 }
 
 type openTest struct{ *release.CommandTest }

@@ -318,7 +318,7 @@ func (r Rehearser) Rehearse(
 		p, err = drill.Run(ctx, r.runner, drill.Request{Instance: st.Name, Params: st.Params.Map()})
 	case ast.TestRelease:
 		q := release.Request{Instance: st.Name, User: login.User, Script: st.Script, Upgrade: st.Upgrade,
-			Settings: st.Settings.Map(), Params: st.Params.Map()}
+			Settings: st.Settings.Map(), Params: st.Params.Map(), Authorize: r.authorization(login, st.Name)}
 		if q.Tester, err = r.tester(ctx, login, st.Name); err == nil {
 			q.Role, err = r.instances.role(ctx, login.User, st.Name) // can differ from the session's role, as members need none to connect
 		}

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"runtime"
 	"sync"
 	"time"
 
@@ -93,15 +94,18 @@ type Options struct {
 	Restore func(ctx context.Context, instance string) (*host.Lease, error)
 	// Rebuild builds a running server from the agent's history of an instance's source, and returns the LSN of its
 	// data. It calls entered at the start of each phase. Rebuild may be nil.
-	Rebuild    func(ctx context.Context, instance string, entered func(phase string)) (*host.Lease, history.LSN, error)
-	UpgradeBin string // directories of other PostgreSQL versions; see postgres.FindUpgrade
-	Now        func() time.Time
-	Log        *slog.Logger
+	Rebuild func(ctx context.Context, instance string, entered func(phase string)) (*host.Lease, history.LSN, error)
+	// ConcurrentTests is the number of release tests that may run at once. 0 means one for every two CPUs.
+	ConcurrentTests int
+	UpgradeBin      string // directories of other PostgreSQL versions; see postgres.FindUpgrade
+	Now             func() time.Time
+	Log             *slog.Logger
 }
 
 // Runner gives rehearsals their instances and stores their reports. It is safe for concurrent use.
 type Runner struct {
 	Options
+	queue    *queue         // of release tests
 	loaded   sync.Map       // names of the instances on which a load runs
 	removing sync.WaitGroup // background cleanup of canceled drills
 
@@ -118,7 +122,7 @@ func New(o Options) (*Runner, error) {
 		o.Now = time.Now
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	r := &Runner{Options: o}
+	r := &Runner{Options: o, queue: newQueue(cmp.Or(o.ConcurrentTests, max(1, runtime.GOMAXPROCS(0)/2)))}
 	return r, r.load()
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/alecthomas/kong"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/cli/help"
 	"foreshadow/agent/cli/terminal"
@@ -205,11 +206,11 @@ func (c testCommand) test(ctx context.Context, t terminal.Streams) (_ *releaseRe
 		return nil, err
 	}
 	if c.Migration != "" {
-		return c.testMigrations(ctx)
+		return c.testMigrations(ctx, t)
 	}
 
 	statement := c.change()
-	conn, err := c.Dial(ctx, "", nil) // the notice would repeat the report's verdict
+	conn, err := c.dialForTest(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -221,6 +222,15 @@ func (c testCommand) test(ctx context.Context, t terminal.Streams) (_ *releaseRe
 		return c.runProgram(ctx, t, conn, statement)
 	}
 	return readTestReport(ctx, conn, statement)
+}
+
+// dialForTest connects to the agent. Of its notices, it prints only what a test waits for, because the report has the verdict.
+func (c testCommand) dialForTest(ctx context.Context, t terminal.Streams) (*pgx.Conn, error) {
+	return c.Dial(ctx, "", func(_ *pgconn.PgConn, notice *pgconn.Notice) {
+		if strings.HasPrefix(notice.Message, "waiting for ") {
+			fmt.Fprintln(t.Err, "foreshadow:", notice.Message)
+		}
+	})
 }
 
 // readTestReport runs the statement that ends a test, and reads its report.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/cli/terminal"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/ledger"
 	"foreshadow/agent/rehearsal/migrations"
@@ -18,7 +19,7 @@ import (
 )
 
 // testMigrations tests the files of --migration.
-func (c testCommand) testMigrations(ctx context.Context) (*releaseReport, error) {
+func (c testCommand) testMigrations(ctx context.Context, t terminal.Streams) (*releaseReport, error) {
 	transactions, err := c.transactions()
 	if err != nil {
 		return nil, err
@@ -32,7 +33,7 @@ func (c testCommand) testMigrations(ctx context.Context) (*releaseReport, error)
 	r := &releaseReport{Instance: c.Instance, Verdict: verdictPass, Reason: "the instance has all migrations already",
 		Steps: []releaseStep{}, Statements: []loadStatement{}}
 	if !plan.AllApplied {
-		if r, err = c.testPlan(ctx, plan); err != nil {
+		if r, err = c.testPlan(ctx, t, plan); err != nil {
 			return nil, err
 		}
 	}
@@ -63,11 +64,11 @@ func (c testCommand) transactions() (migrations.Transactions, error) {
 	return migrations.Autocommit, nil
 }
 
-func (c testCommand) testPlan(ctx context.Context, plan *migrations.Plan) (*releaseReport, error) {
+func (c testCommand) testPlan(ctx context.Context, t terminal.Streams, plan *migrations.Plan) (*releaseReport, error) {
 	if err := c.checkSyntax(ctx, plan); err != nil {
 		return nil, err
 	}
-	conn, err := c.Dial(ctx, "", nil)
+	conn, err := c.dialForTest(ctx, t)
 	if err != nil {
 		return nil, err
 	}

@@ -14,22 +14,21 @@ import (
 
 // CommandTest is a release test whose migration is run by a command on the client's host. The caller must close it.
 type CommandTest struct {
-	authorize func() error
-	cancel    context.CancelFunc
-	ready     chan struct{} // closed when the copy is under load
-	exited    chan int      // receives the command's exit status
-	done      chan struct{} // closed when report and err are set and the copies are removed
-	report    *rehearsal.Report
-	err       error
-	cpuWaits  []delay // of the command; set before exited receives
+	cancel   context.CancelFunc
+	ready    chan struct{} // closed when the copy is under load
+	exited   chan int      // receives the command's exit status
+	done     chan struct{} // closed when report and err are set and the copies are removed
+	report   *rehearsal.Report
+	err      error
+	cpuWaits []delay // of the command; set before exited receives
 
 	mu   sync.Mutex
 	dial func(params map[string]string) (*session.Proxy, error) // nil unless the command may connect
 }
 
-// StartCommand begins a test and returns when the command may connect. authorize is called every second while the
+// StartCommand begins a test and returns when the command may connect. q.Authorize is called every second while the
 // command runs, and its error ends the test.
-func StartCommand(ctx context.Context, r *rehearsal.Runner, q Request, authorize func() error) (*CommandTest, error) {
+func StartCommand(ctx context.Context, r *rehearsal.Runner, q Request) (*CommandTest, error) {
 	for _, name := range []string{"transaction", "retries"} {
 		if _, given := q.Params[name]; given {
 			return nil, sqlerr.New(sqlerr.InvalidParameterValue, "parameter %q does not apply to a command", name).
@@ -39,7 +38,7 @@ func StartCommand(ctx context.Context, r *rehearsal.Runner, q Request, authorize
 
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer context.AfterFunc(ctx, cancel)()
-	c := &CommandTest{authorize: authorize, cancel: cancel,
+	c := &CommandTest{cancel: cancel,
 		ready: make(chan struct{}), exited: make(chan int, 1), done: make(chan struct{})}
 	q.command = c
 	go func() {
@@ -123,7 +122,7 @@ func (c *CommandTest) serve(ctx context.Context, t *measurement, log *commandLog
 			return 0, ctx.Err()
 		case <-time.After(time.Second):
 			t.step("migration", log.calls.Load(), 0, "statements")
-			if err := c.authorize(); err != nil {
+			if err := t.Authorize(); err != nil {
 				return 0, err
 			}
 		}

@@ -49,7 +49,7 @@ func (s toolSession) run(statements ...string) {
 
 func startCommand(t *testing.T, r *rehearsal.Runner, params map[string]string) *CommandTest {
 	t.Helper()
-	test, err := StartCommand(t.Context(), r, Request{Instance: "next", Params: params}, func() error { return nil })
+	test, err := StartCommand(t.Context(), r, Request{Instance: "next", Params: params, Authorize: allowTest})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -158,3 +158,5 @@ func checkObservations(t *testing.T, r *rehearsal.Runner) {
 		t.Errorf("got steps\n%q, want\n%q", got, want)
 	}
 }
+
+func allowTest() error { return nil }

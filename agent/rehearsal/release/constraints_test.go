@@ -91,7 +91,8 @@ func TestConstraintsAreJudgedOnCapturedRows(t *testing.T) {
 	t.Run("command is repeated", func(t *testing.T) {
 		run := func(expected string, status int, reason string) *rehearsal.Report {
 			request := Request{Instance: "next", User: "ci", Params: map[string]string{"expected_ddl": expected}}
-			test, err := StartCommand(t.Context(), r, request, func() error { return nil })
+			request.Authorize = allowTest
+			test, err := StartCommand(t.Context(), r, request)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -26,12 +26,16 @@ func readDifferences(ctx context.Context, t *measurement) (err error) {
 	return err
 }
 
-// compareAgain records the differences after a command that may have migrated the primary instead of the copy. An error
-// does not end the test, because its report must warn of that.
+// compareAgain records the differences at the end of the test. A deployment may have changed the primary meanwhile, or a
+// command that was meant for the copy. An error does not end the test, because its report must warn of the latter.
 func compareAgain(ctx context.Context, t *measurement) {
 	after, err := t.candidate.Differences(ctx)
-	t.Command.DifferencesAfter = after
-	t.Command.ComparedAgain = err == nil && t.candidate.Compare != nil
+	if err != nil {
+		after = difference.Record{{Kind: difference.OutdatedSchema,
+			Detail: "could not be compared with the primary at the end of the test"}}
+	}
+	t.DifferencesAfter = after
+	t.ComparedAgain = t.candidate.Compare != nil
 }
 
 // markCatalogSteps finds the steps whose effect does not depend on the existing rows, if the instance's rows are in doubt.

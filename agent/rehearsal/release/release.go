@@ -37,6 +37,10 @@ type Request struct {
 	Settings map[string]string // the settings to change, instead of Script
 	Params   map[string]string // the WITH list
 
+	// Authorize repeats the check of the right to test, after the test has waited for others. It may be nil,
+	// except for a command.
+	Authorize func() error
+
 	command *CommandTest // runs the migration, instead of Script
 }
 
@@ -155,15 +159,19 @@ func Run(ctx context.Context, r *rehearsal.Runner, q Request) (*rehearsal.Report
 }
 
 func (t *measurement) run(ctx context.Context) (err error) {
-	testChange := t.testMigration
 	if t.Kind.ChangesServer() {
-		testChange = t.testServer
 		if err := t.checkInstance(ctx); err != nil {
 			return err
 		}
 	} else if err := t.losses.readInstance(ctx, t); err != nil {
 		return err
 	}
+
+	place, err := t.awaitTurn(ctx)
+	if err != nil {
+		return err
+	}
+	defer place.Leave()
 
 	instance, err := t.runner.Instances.Use(ctx, t.Instance)
 	if err != nil {
@@ -174,10 +182,7 @@ func (t *measurement) run(ctx context.Context) (err error) {
 	// Selecting the load waits for the primary's statistics, and copying waits for the disk.
 	t.step("copy", 0, 1, "copies")
 	var copying errgroup.Group
-	copying.Go(func() (err error) {
-		t.candidate, err = t.runner.Instances.Copy(ctx, t.Instance)
-		return err
-	})
+	copying.Go(func() error { return t.copyInstance(ctx, place) })
 	selectErr := t.selectLoad(ctx, instance.Details)
 	if err := copying.Wait(); err != nil {
 		return err
@@ -188,6 +193,20 @@ func (t *measurement) run(ctx context.Context) (err error) {
 	}
 	if err := readDifferences(ctx, t); err != nil {
 		return err
+	}
+
+	if err := t.measureChange(ctx); err != nil {
+		return err
+	}
+	compareAgain(ctx, t)
+	return nil
+}
+
+// measureChange applies the change to the candidate, and records its effects.
+func (t *measurement) measureChange(ctx context.Context) error {
+	testChange := t.testMigration
+	if t.Kind.ChangesServer() {
+		testChange = t.testServer
 	}
 
 	constraints := constraintChecker{t}

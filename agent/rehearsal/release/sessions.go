@@ -228,9 +228,6 @@ func (t *measurement) runCommand(ctx context.Context, locks *lockWatch) (err err
 	}
 
 	t.Command = log.CommandRun
-	if log.Sessions == 0 {
-		compareAgain(ctx, t)
-	}
 	t.AllowedLosses = append(t.AllowedLosses, log.allowed...)
 	for _, group := range log.groups {
 		t.Steps = append(t.Steps, group.finish())

@@ -71,6 +71,15 @@ func doubtAbout(differences difference.Record, cause string) objection {
 		rehearsal.Notes{differences.String(), cause}.String(), differences[0].Remedy()}
 }
 
+// changedDuringTest returns the differences that have arisen on the primary since the test began.
+func (r *Record) changedDuringTest() difference.Record {
+	known := map[string]bool{}
+	for _, d := range r.Differences {
+		known[d.String()] = true
+	}
+	return r.DifferencesAfter.Of(difference.OutdatedSchema).Filter(func(d difference.Difference) bool { return !known[d.String()] })
+}
+
 // questionResult returns the objection that replaces a result if the instance's schema could have caused that result.
 func questionResult(j *judgment, result objection) objection {
 	names := j.touchedNames()
@@ -87,11 +96,16 @@ func questionResult(j *judgment, result objection) objection {
 	if j.refused {
 		causes = append(causes, j.Differences.Of(difference.Omitted).NamedIn(j.namesOfStep(j.ErrStep))...)
 	}
-	if len(causes) == 0 || j.neverConnected() {
+	deployed := j.changedDuringTest().OutdatedFor(names)
+	if len(causes)+len(deployed) == 0 || j.neverConnected() {
 		return result
 	}
 	if result.cause != "" {
 		j.addDetail("on this instance, %s: %s", result.summary, result.cause)
+	}
+	if len(causes) == 0 {
+		return objection{rehearsal.Unknown, "production may have changed during the test where it matters", deployed.String(),
+			"Run the test again. " + deployed[0].Remedy()}
 	}
 	return doubtAbout(causes, "")
 }

@@ -26,6 +26,20 @@ func onlyStep(text string) edit { return func(r *Record) { r.Steps[0].Text = tex
 
 func ignoresRows(r *Record) { r.Steps[0].IgnoresRows = true }
 
+func TestDeploymentDuringTheTestMattersOnlyIfTheChangeTouchesIt(t *testing.T) {
+	t.Parallel()
+	deployed := func(table string) edit {
+		return func(r *Record) {
+			r.DifferencesAfter = difference.Record{{Kind: difference.OutdatedSchema, Table: table, Detail: "was changed"}}
+		}
+	}
+	checkVerdicts(t, Script, []verdictCase{
+		{"same table", deployed("public.orders"), unknown, "changed during the test"},
+		{"explains an error", all(deployed("public.orders"), aborted("42703", "")), unknown, "changed during the test"},
+		{"other table", deployed("public.users"), pass, ""},
+	})
+}
+
 func TestOutdatedObjectsMatterOnlyIfTheChangeTouchesThem(t *testing.T) {
 	t.Parallel()
 	outdated := func(table, object string, related ...string) edit {

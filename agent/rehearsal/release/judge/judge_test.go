@@ -182,7 +182,9 @@ func TestCommandMustApplyItsWholeMigration(t *testing.T) {
 	elsewhere := func(before, after difference.Record) func(*Record) {
 		return func(r *Record) {
 			r.Differences = before
-			r.Command = CommandRun{ComparedAgain: true, DifferencesAfter: after}
+			r.Command = CommandRun{}
+			r.ComparedAgain = true
+			r.DifferencesAfter = after
 		}
 	}
 

@@ -68,14 +68,12 @@ func (r *Record) neverConnected() bool { return r.Kind == Command && r.Command.S
 func (r *Record) describePrimarySchema() string {
 	const unknown = "it is unknown whether the primary's schema changed meanwhile, because "
 	before := r.Differences.Of(difference.OutdatedSchema)
-	after := r.Command.DifferencesAfter.Of(difference.OutdatedSchema)
+	after := r.DifferencesAfter.Of(difference.OutdatedSchema)
 	isUnconfirmed := func(d difference.Difference) bool { return d.Table == "" && d.Object == "" }
-	added := after.Filter(func(d difference.Difference) bool {
-		return !slices.ContainsFunc(before, func(old difference.Difference) bool { return old.String() == d.String() })
-	})
+	added := r.changedDuringTest()
 
 	switch {
-	case !r.Command.ComparedAgain || slices.ContainsFunc(slices.Concat(before, after), isUnconfirmed):
+	case !r.ComparedAgain || slices.ContainsFunc(slices.Concat(before, after), isUnconfirmed):
 		return unknown + "the agent could not read it"
 	case len(added) > 0:
 		return "the primary's schema changed meanwhile: " + added.String()

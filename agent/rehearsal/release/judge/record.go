@@ -51,6 +51,10 @@ type Record struct {
 	UntypedParameters bool // the application leaves the types of parameters to the server
 	SetsSearchPath    bool // sessions of the primary choose their schemas, which pg_stat_statements does not record
 
+	// At the end of the test, the instance is compared with the primary again.
+	ComparedAgain    bool
+	DifferencesAfter difference.Record
+
 	Shared    SharedIDs
 	Dismissed []string // identifiers of statements and of doubts
 
@@ -131,10 +135,6 @@ type LockHold struct {
 type CommandRun struct {
 	ExitStatus, Sessions int
 	Abandoned            *Step // its session ended before its change was committed
-
-	// If the command had no session, the instance is compared with the primary again.
-	ComparedAgain    bool
-	DifferencesAfter difference.Record
 }
 
 // ServerStep is a step of an upgrade or of a change of settings.
