@@ -16,6 +16,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(nice) == "" { // tests run side by side, where a build that gives way would take minutes
 		os.Setenv(nice, "0")
 	}
+	os.Setenv("FORESHADOW_INSTANCES_CONCURRENT_TESTS", "1") // the default depends on the host
 	testscript.Main(m, map[string]func(){
 		"foreshadow":    func() { os.Exit(cli.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) },
 		"client-pgx":    goClient(pgxClient),

@@ -224,10 +224,11 @@ func (c testCommand) test(ctx context.Context, t terminal.Streams) (_ *releaseRe
 	return readTestReport(ctx, conn, statement)
 }
 
-// dialForTest connects to the agent. Of its notices, it prints only what a test waits for, because the report has the verdict.
+// dialForTest connects to the agent. Of its notices, it prints only what a test waits for, because the report has
+// the verdict. It prints nothing into the report's own file, where scripts expect the verdict in the first line.
 func (c testCommand) dialForTest(ctx context.Context, t terminal.Streams) (*pgx.Conn, error) {
 	return c.Dial(ctx, "", func(_ *pgconn.PgConn, notice *pgconn.Notice) {
-		if strings.HasPrefix(notice.Message, "waiting for ") {
+		if strings.HasPrefix(notice.Message, "waiting for ") && !t.AreMerged() {
 			fmt.Fprintln(t.Err, "foreshadow:", notice.Message)
 		}
 	})

@@ -29,6 +29,19 @@ func IsTerminal(stream any) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
+// AreMerged reports whether standard output and standard error lead to the same file or pipe, as after 2>&1.
+func (t Streams) AreMerged() bool {
+	out, isOutFile := t.Out.(*os.File)
+	errOut, isErrFile := t.Err.(*os.File)
+	if !isOutFile || !isErrFile || IsTerminal(out) {
+		return false
+	}
+
+	outInfo, outErr := out.Stat()
+	errInfo, errErr := errOut.Stat()
+	return outErr == nil && errErr == nil && os.SameFile(outInfo, errInfo)
+}
+
 // SupportsColor reports whether escape sequences may be written to a stream. Of the consoles of Windows, only Windows
 // Terminal is known to interpret them by default.
 func SupportsColor(stream any) bool {
