@@ -45,6 +45,10 @@ func (r *reader) listFiles() (err error) {
 	if r.Path, err = filepath.Abs(r.Path); err != nil {
 		return err
 	}
+	if isChangelog(&file{path: r.Path}) { // it includes files from its directory
+		r.changelog = r.Path
+		r.Path = filepath.Dir(r.Path)
+	}
 	info, err := os.Stat(r.Path)
 	if err != nil {
 		return fmt.Errorf("read migrations: %w", err)

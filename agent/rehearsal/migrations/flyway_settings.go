@@ -23,7 +23,7 @@ var fixedFlywayDefaults = map[string]string{"sqlMigrationPrefix": "V", "repeatab
 	"callbackLocations": "", "resolvers": ""}
 
 func openFlyway(r *reader) (err error) {
-	r.settings, err = readSettings(r.settingsDirectories(), "flyway.conf", "flyway.toml", "flyway.user.toml")
+	r.settings, err = readSettings(r.settingsDirectories(), "conf/flyway.conf", "flyway.conf", "flyway.toml", "flyway.user.toml")
 	if err != nil {
 		return err
 	}

@@ -116,7 +116,7 @@ func (p *gooseParser) readAnnotation(line string) (problem string) {
 	case annotation == "envsub on" && p.section != "down":
 		return gooseSubstitutes
 	case annotation != "envsub on" && annotation != "envsub off":
-		return "goose does not accept this annotation here"
+		return "this annotation is unknown or misplaced; goose needs one Up first, and then at most one Down"
 	}
 	return ""
 }

@@ -26,7 +26,9 @@ func isChangelog(f *file) bool {
 // listChangesets orders the files as the directory's changelog does, and splits them. Without a changelog, they are
 // ordered as by includeAll.
 func listChangesets(r *reader, files []*migration) (all []*migration, err error) {
-	changelogs := slices.DeleteFunc(slices.Clone(r.files), func(f *file) bool { return !isChangelog(f) })
+	changelogs := slices.DeleteFunc(slices.Clone(r.files), func(f *file) bool {
+		return !isChangelog(f) || r.changelog != "" && f.path != r.changelog
+	})
 	switch len(changelogs) {
 	case 0:
 		r.isOrderUncertain = true
@@ -35,7 +37,8 @@ func listChangesets(r *reader, files []*migration) (all []*migration, err error)
 			return nil, err
 		}
 	default:
-		return nil, refuse(r.Path, "the directory has several changelogs", toSQL[".xml"])
+		return nil, refuse(r.Path, "the directory has several changelogs, such as "+changelogs[0].relative+" and "+changelogs[1].relative,
+			"If one includes only SQL files, give it to --migration. "+hintLiquibase)
 	}
 
 	for _, f := range files {
@@ -75,7 +78,7 @@ var supportedAttributes = map[string][]string{
 func (r *reader) includedFiles(changelog *file, files []*migration) (included []*migration, err error) {
 	elements, err := parseChangelog(changelog)
 	if err != nil {
-		return nil, refuse(changelog.path, "the changelog cannot be read: "+err.Error(), toSQL[".xml"])
+		return nil, refuse(changelog.path, "the changelog cannot be read: "+err.Error(), hintLiquibase)
 	}
 
 	for _, e := range elements {
@@ -97,7 +100,7 @@ func (r *reader) includedFiles(changelog *file, files []*migration) (included []
 		found := e.find(changelog, files)
 		if len(found) == 0 && e.attributes["errorIfMissingOrEmpty"] != "false" {
 			return nil, refuse(changelog.path, "it includes "+e.attributes["file"]+e.attributes["path"]+
-				", which is not in the directory", "Specify a directory that contains both.")
+				", which is not an SQL file in the directory", "Specify a directory that contains both. "+hintLiquibase)
 		}
 		included = append(included, found...)
 	}

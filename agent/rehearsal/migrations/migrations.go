@@ -94,12 +94,13 @@ type unit struct {
 // reader holds the state of one call of Read.
 type reader struct {
 	Options
-	plan     *Plan
-	tool     *tool
-	files    []*file
-	isSingle bool              // Path is a file
-	root     string            // the directory that the tool reads
-	settings map[string]string // the tool's own
+	plan      *Plan
+	tool      *tool
+	files     []*file
+	isSingle  bool              // Path is a file
+	changelog string            // that of Liquibase, if the user has named it instead of its directory
+	root      string            // the directory that the tool reads
+	settings  map[string]string // the tool's own
 
 	isOrderUncertain bool // the tool may sort by characters or by numbers
 	runsAtOnce       bool // all pending migrations share one transaction

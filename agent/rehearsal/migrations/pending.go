@@ -95,7 +95,7 @@ func (r *reader) skipApplied(all, candidates []*migration) (pending []*migration
 	}
 
 	var applied []*migration
-	isUnverified := false
+	var isUnverified, isAssumed bool
 	for _, m := range candidates {
 		e, found := h.find(m)
 		if !found && (m.version == nil || h.baseline == nil || m.version.compare(h.baseline) > 0) {
@@ -104,7 +104,7 @@ func (r *reader) skipApplied(all, candidates []*migration) (pending []*migration
 		}
 		if !found || e.Earlier {
 			r.skip(m.name, "not later than version "+h.baseline.String()+" in "+h.table)
-			isUnverified = isUnverified || r.tool.verify == nil
+			isAssumed = isAssumed || r.tool == golangMigrate || r.tool == plain
 			continue
 		}
 
@@ -123,6 +123,10 @@ func (r *reader) skipApplied(all, candidates []*migration) (pending []*migration
 
 	if err := checkUniqueKeys(applied); err != nil {
 		return nil, err
+	}
+	if isAssumed {
+		r.remark("%s records only the last version, so a new or edited file that is not later than %s is neither tested "+
+			"nor deployed; check that the branch has none", h.table, h.baseline)
 	}
 	if isUnverified {
 		r.remark("migrations were skipped without comparing a checksum, so the test would not notice an edited file, " +

@@ -28,8 +28,8 @@ func (p *Plan) Safer(script string) (files []File, advice string) {
 	}
 
 	files = p.tool.write(steps, p.newVersions(len(steps)))
-	return files, "Remove the statement, and add the following for " + p.tool.name + ", which commits each step separately. " +
-		"Do not join files, and put statements that need the result after them:"
+	return files, "Remove the statement that the verdict names, and add the following for " + p.tool.name + ". Do not " +
+		"join files, and put statements that need the result after them. Other statements may need the same change:"
 }
 
 // splitSteps splits a script into the parts that must be sent separately: a statement, a transaction block, or a series

@@ -24,15 +24,17 @@ var (
 	programExtension = regexp.MustCompile(`(?i)\.(go|java|kt|scala|rb|py|[cm]?[jt]s|cs|php|exs|rs|sh|bash|ps1|cmd|bat)$`)
 )
 
+const hintLiquibase = "Test the tool itself: foreshadow test --instance NAME -- liquibase update --url='{copy-jdbc-url}'"
+
 // toSQL holds hints on testing a non-SQL migration, by file extension.
 var toSQL = map[string]string{
 	".py":   "Test the tool itself: foreshadow test --instance NAME -- python manage.py migrate (or alembic upgrade head).",
 	".rb":   "Test the tool itself: foreshadow test --instance NAME -- rails db:migrate",
 	".cs":   "Entity Framework writes its SQL with dotnet ef migrations script.",
-	".xml":  "Liquibase writes its SQL with liquibase update-sql.",
-	".yaml": "Liquibase writes its SQL with liquibase update-sql.",
-	".yml":  "Liquibase writes its SQL with liquibase update-sql.",
-	".json": "Liquibase writes its SQL with liquibase update-sql.",
+	".xml":  hintLiquibase,
+	".yaml": hintLiquibase,
+	".yml":  hintLiquibase,
+	".json": hintLiquibase,
 }
 
 func notSQL(name string) error {
@@ -195,7 +197,8 @@ func (r *reader) skipThroughAfter(all []*migration) ([]*migration, error) {
 			return all[i+1:], nil
 		}
 	}
-	return nil, fmt.Errorf("%s has no migration %q", r.Path, r.After)
+	return nil, sqlerr.New(sqlerr.InvalidParameterValue, "%s has no migration %q", r.Path, r.After).
+		WithHint("Give --after a whole name, such as %s.", all[len(all)-1].name)
 }
 
 // checkUniqueKeys refuses migrations that the history table could not tell apart.
