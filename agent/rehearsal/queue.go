@@ -12,7 +12,7 @@ import (
 const MaxWaitingTests = 100
 
 // queue limits the number of release tests that run at once, because they would distort each other's timings. Logins
-// take turns, so that a login with many tests delays another by at most one test for each of its own.
+// take turns, so that one login with many tests does not keep the others waiting.
 type queue struct {
 	limit int
 

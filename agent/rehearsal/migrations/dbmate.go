@@ -17,7 +17,7 @@ var dbmate = &tool{
 	parse:         parseDbmate,
 	afterCommit:   reportsError,
 	write:         fileForEachStep("%s_safer.sql", "-- migrate:up transaction:false\n%s\n\n-- migrate:down\n"),
-	howToRunAlone: "give it a file of its own that begins with -- migrate:up transaction:false",
+	howToRunAlone: "put it into a separate file that begins with -- migrate:up transaction:false",
 }
 
 var (

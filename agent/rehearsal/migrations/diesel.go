@@ -19,7 +19,7 @@ var diesel = &tool{
 	hasTextKeys:   true,
 	parse:         parseDiesel,
 	write:         writeDiesel,
-	howToRunAlone: "give it a migration of its own, with run_in_transaction = false in metadata.toml",
+	howToRunAlone: "put it into a separate migration, with run_in_transaction = false in metadata.toml",
 }
 
 func identifyDiesel(f *file) *migration {

@@ -28,7 +28,7 @@ var flyway = &tool{
 	surround:        addFlywayCallbacks,
 	afterCommit:     beginsAgain,
 	write:           writeFlyway,
-	howToRunAlone:   "give it a file of its own, with executeInTransaction=false in its .conf file",
+	howToRunAlone:   "put it into a separate file, with executeInTransaction=false in its .conf file",
 }
 
 // flywayName matches versioned and repeatable migrations. Baseline migrations do not apply to a database that has tables.
@@ -113,7 +113,7 @@ func (r *reader) parseFlyway(f *file, text string) ([]unit, error) {
 	case !r.isFlywayEnabled("executeInTransaction"):
 	case len(alone) > 0 && len(alone) < countStatements(pieces) && !r.isFlywayEnabled("mixed"):
 		return nil, refuse(u.place(0, alone[0].offset), "Flyway refuses this statement beside others that run in a transaction",
-			"Give it a file of its own, or set executeInTransaction=false in "+f.base()+".conf.")
+			"Put it into a separate file, or set executeInTransaction=false in "+f.base()+".conf.")
 	default:
 		u.transaction = len(alone) == 0
 	}

@@ -100,7 +100,7 @@ func addFlywayCallbacks(r *reader, migrations []unit) ([]unit, error) {
 	s.addCallbacks("afterConnect")
 	connected := len(s.units)
 
-	// The first callbacks have a connection of their own, so their settings do not reach the migrations.
+	// The first callbacks have a separate connection, so their settings do not reach the migrations.
 	s.addCallbacks("beforeValidate", "afterValidate", "beforeMigrate")
 	if len(s.units) > connected {
 		s.reset("RESET ALL")

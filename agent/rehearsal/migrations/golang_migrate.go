@@ -18,7 +18,7 @@ var golangMigrate = &tool{
 		return []unit{{queries: []string{text}}}, nil
 	},
 	write:         fileForEachStep("%s_safer.up.sql", "%s\n"),
-	howToRunAlone: "give it a file of its own",
+	howToRunAlone: "put it into a separate file",
 }
 
 func identifyGolangMigrate(f *file) *migration {

@@ -21,18 +21,23 @@ var goose = &tool{
 const gooseStep = "\n-- +goose StatementBegin\n%s\n-- +goose StatementEnd\n"
 
 var (
-	gooseName = numbered(`^(0*[1-9]\d*)_.*\.sql$`)
+	gooseName = regexp.MustCompile(`^(0*[1-9]\d*)_.*\.sql$`)
 	gooseDown = regexp.MustCompile(`(?im)^--\s*\+goose\s*down\b`)
 	// trailingComment matches the rest of a line from the first word that begins with two dashes, even within a string.
 	trailingComment = regexp.MustCompile(`(^|\s)--.*`)
 )
 
 func identifyGoose(f *file) *migration {
-	m := gooseName(f)
-	if m == nil && strings.HasSuffix(f.path, ".sql") {
+	if !strings.HasSuffix(f.path, ".sql") {
+		return nil
+	}
+	match := gooseName.FindStringSubmatch(f.base())
+	if match == nil {
 		return misnamed(f, "goose")
 	}
-	return m
+
+	v := parseVersion(match[1])
+	return &migration{key: v.String(), version: v}
 }
 
 // gooseParser splits a file by lines, as goose does. The parser of goose itself is an internal package.

@@ -25,7 +25,7 @@ var liquibase = &tool{
 	parse:         parseChangeset,
 	afterCommit:   beginsAgain,
 	write:         writeLiquibase,
-	howToRunAlone: "give it a changeset of its own with runInTransaction:false",
+	howToRunAlone: "put it into a separate changeset with runInTransaction:false",
 }
 
 // changeset is a part of a file of formatted SQL, or a whole file of plain SQL.
@@ -45,10 +45,11 @@ func (c *changeset) isEnabled(attribute string, byDefault bool) bool {
 var (
 	formattedHeader = regexp.MustCompile(`(?i)^\s*--\s*liquibase\s*formatted.*`)
 	changesetLine   = regexp.MustCompile(`(?i)^\s*--\s*changeset\s+("[^"]+"|[^:]+):("[^"]+"|\S+)(.*)`)
-	propertyLine    = regexp.MustCompile(`(?i)^\s*--\s*property\s+name:\s*(\S+)\s+value:\s*(\S+)(?:\s+dbms:(\S+))?(?:\s+global:true)?\s*$`)
-	validChecksum   = regexp.MustCompile(`(?i)^--\s*validCheckSum:? (.*)`)
-	omittedLine     = regexp.MustCompile(`(?i)^--\s*comment:? |^\s*--\s*rollback `)
-	rollbackBlock   = regexp.MustCompile(`(?i)^\s*/\*\s*liquibase\s*rollback\s*$`)
+	propertyLine    = regexp.MustCompile(`(?i)^\s*--\s*property\s+name:\s*(\S+)\s+value:\s*(\S+)` +
+		`(?:\s+dbms:(\S+))?(?:\s+global:true)?\s*$`)
+	validChecksum = regexp.MustCompile(`(?i)^--\s*validCheckSum:? (.*)`)
+	omittedLine   = regexp.MustCompile(`(?i)^--\s*comment:? |^\s*--\s*rollback `)
+	rollbackBlock = regexp.MustCompile(`(?i)^\s*/\*\s*liquibase\s*rollback\s*$`)
 	// otherDirective matches the directives that are not supported, and those that Liquibase rejects as misspelled.
 	otherDirective = regexp.MustCompile(`(?i)^\s*--\s*(changeset|property\s.*:.*:|precondition(s|-)|ignore(Lines)?:|` +
 		`include(All)?\s+\w+:|liquibase\s*formatted)|^--\s*comments\b`)
@@ -74,7 +75,7 @@ func openLiquibase(r *reader) (err error) {
 	return err
 }
 
-// splitChangesets returns the changesets of a file that apply to PostgreSQL. It adds the file's properties to r.settings.
+// splitChangesets returns the changesets of a file. It adds the file's properties to r.settings.
 func (r *reader) splitChangesets(f *file) (all []*migration, err error) {
 	text, err := decodeText(f.path, f.content)
 	if err != nil {
@@ -102,8 +103,9 @@ func (r *reader) splitChangesets(f *file) (all []*migration, err error) {
 	for i := strings.Count(header, "\n") + 1; i < len(lines); i++ {
 		line := lines[i]
 		place := fmt.Sprintf("%s:%d", f.path, i+1)
-		name, property, checksum := changesetLine.FindStringSubmatch(line), propertyLine.FindStringSubmatch(line),
-			validChecksum.FindStringSubmatch(line)
+		name := changesetLine.FindStringSubmatch(line)
+		property := propertyLine.FindStringSubmatch(line)
+		checksum := validChecksum.FindStringSubmatch(line)
 
 		switch {
 		case inRollback || rollbackBlock.MatchString(line):
@@ -114,8 +116,9 @@ func (r *reader) splitChangesets(f *file) (all []*migration, err error) {
 			current = newChangeset(f, &changeset{id: id, line: i, attributes: parseAttributes(header + r.expandProperties(name[3]))})
 		case property != nil:
 			r.defineProperty(property[1], property[2], property[3])
-		case current == nil && (otherDirective.MatchString(line) || hasStatement(line) && hasStatement(strings.Join(lines[:i+1], "\n"))):
-			return nil, refuse(place, "this precedes the first changeset, or is not supported", "Write --changeset author:id first. "+hintCommand)
+		case current == nil && (otherDirective.MatchString(line) || hasStatement(strings.Join(lines[:i+1], "\n"))):
+			return nil, refuse(place, "this precedes the first changeset, or is not supported",
+				"Write --changeset author:id first. "+hintCommand)
 		case current == nil || omittedLine.MatchString(line):
 		case checksum != nil:
 			current.changeset.attributes["validchecksum"] += " " + checksum[1]

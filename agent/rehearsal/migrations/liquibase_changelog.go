@@ -26,9 +26,17 @@ func isChangelog(f *file) bool {
 // listChangesets orders the files as the directory's changelog does, and splits them. Without a changelog, they are
 // ordered as by includeAll.
 func listChangesets(r *reader, files []*migration) (all []*migration, err error) {
-	changelogs := slices.DeleteFunc(slices.Clone(r.files), func(f *file) bool {
-		return !isChangelog(f) || r.changelog != "" && f.path != r.changelog
-	})
+	var changelogs []*file
+	for _, f := range r.files {
+		switch {
+		case !isChangelog(f):
+		case r.changelog == "" || f.path == r.changelog:
+			changelogs = append(changelogs, f)
+		default: // it stops the test if the named one includes it
+			files = append(files, &migration{file: f, name: f.relative, refusal: notSQL(f.path)})
+		}
+	}
+
 	switch len(changelogs) {
 	case 0:
 		r.isOrderUncertain = true

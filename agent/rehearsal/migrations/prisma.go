@@ -31,7 +31,7 @@ var prisma = &tool{
 	verify:        verifyPrisma,
 	parse:         parsePrisma,
 	write:         fileForEachStep("%s_safer/migration.sql", "%s\n"),
-	howToRunAlone: "give it a migration of its own",
+	howToRunAlone: "put it into a separate migration",
 }
 
 var prismaDirectory = regexp.MustCompile(`^\d+_|^\d{14}$`)
@@ -59,7 +59,7 @@ func parsePrisma(r *reader, m *migration, text string) ([]unit, error) {
 	i := slices.IndexFunc(pieces, func(p piece) bool { return lexer.RunsAlone(p.statement) })
 	if i >= 0 && countStatements(pieces) > 1 && r.Transactions == AsTool {
 		return nil, refuse(m.at(text, pieces[i].offset), "whether this statement can run beside others depends on Prisma's version",
-			"Give it a migration of its own. "+hintCommand)
+			"Put it into a separate migration. "+hintCommand)
 	}
 	return []unit{{queries: []string{text}}}, nil
 }

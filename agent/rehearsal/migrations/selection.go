@@ -78,7 +78,8 @@ func (r *reader) listMigrations() (all []*migration, err error) {
 				m.refusal = refuse(f.path, r.tool.name+" would run this down migration", "Move it out of the directory.")
 			}
 			all = append(all, m)
-		case f.isSQL() && !(r.tool == flyway && callbackEvent(f) != ""):
+		case r.tool == flyway && callbackEvent(f) != "": // addFlywayCallbacks runs it
+		case f.isSQL():
 			r.skip(f.relative, "ignored by "+r.tool.name)
 		}
 	}
@@ -206,8 +207,8 @@ func checkUniqueKeys(migrations []*migration) error {
 	seen := map[string]*migration{}
 	for _, m := range migrations {
 		if first := seen[m.key]; first != nil {
-			if err := cmp.Or(m.refusal, first.refusal); err != nil {
-				return err
+			if refusal := cmp.Or(m.refusal, first.refusal); refusal != nil {
+				return refusal
 			}
 			return sqlerr.New(sqlerr.InvalidParameterValue, "%s and %s have the same version", first.path, m.path).
 				WithHint("Renumber the new migration. If both are applied, skip them with --after.")

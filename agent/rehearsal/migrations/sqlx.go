@@ -25,7 +25,7 @@ var sqlx = &tool{
 	verify:        verifySqlx,
 	parse:         parseSqlx,
 	write:         fileForEachStep("%s_safer.sql", sqlxNoTransaction+"\n%s\n"),
-	howToRunAlone: "give it a file of its own whose first line is " + sqlxNoTransaction,
+	howToRunAlone: "put it into a separate file whose first line is " + sqlxNoTransaction,
 }
 
 var sqlxName = regexp.MustCompile(`^(\d+)_(.*?)(\.up)?\.sql$`)

@@ -193,5 +193,5 @@ func (j *judgment) adviseOnBlock(s Step) (advice, sql string) {
 		return "Run this statement in a maintenance window, or fill a new column or table in batches and switch to it.", ""
 	}
 	return "Use these statements instead, and commit after each one. If your tool sends a file as one query, each " +
-		"needs a file of its own:", strings.Join(j.Safer, "\n")
+		"needs a separate file:", strings.Join(j.Safer, "\n")
 }
