@@ -14,6 +14,7 @@ var goose = &tool{
 	history:       "goose_db_version",
 	requireOrder:  true,
 	parse:         parseGoose,
+	usesPool:      true,
 	write:         oneFile("%s_safer.sql", "-- +goose NO TRANSACTION\n-- +goose Up\n", gooseStep),
 	howToRunAlone: "add -- +goose NO TRANSACTION, and keep the statement apart from others",
 }

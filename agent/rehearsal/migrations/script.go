@@ -120,6 +120,10 @@ func (w *scriptWriter) writeUnit(u unit) error {
 		if w.block == implicitBlock {
 			w.commit()
 		}
+		if w.tool.usesPool && !u.transaction && w.block != noBlock && w.Transactions == AsTool {
+			return refuse(u.place(i, 0), w.tool.name+" may send the rest of this transaction on another connection",
+				"Put the whole transaction between StatementBegin and StatementEnd.")
+		}
 		if u.transaction && w.block == noBlock && w.tool.afterCommit == beginsAgain {
 			w.isNeeded = true
 		}

@@ -54,6 +54,7 @@ type tool struct {
 	parse           func(r *reader, m *migration, text string) ([]unit, error)
 	surround        func(r *reader, units []unit) ([]unit, error) // adds the tool's own units; may be nil
 	afterCommit     afterCommit
+	usesPool        bool // outside its own transaction, the tool discards a connection that has one open
 
 	// write returns the files that run steps outside the tool's transactions. next returns a new version on each call.
 	// It is nil if the tool cannot do that.
