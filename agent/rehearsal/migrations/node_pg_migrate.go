@@ -30,15 +30,19 @@ var (
 	nodeDownMarker = regexp.MustCompile(`(?im)^\s*--[\s-]*down\s+migration`)
 )
 
+// identifyNodePgMigrate also returns numbered files that are not SQL, because the tool loads those as programs.
 func identifyNodePgMigrate(f *file) *migration {
-	if !f.isSQL() {
-		return nil
-	}
-	v := parseVersion(leadingNumber.FindString(f.base()))
-	if v == nil {
+	m := &migration{key: strings.TrimSuffix(f.base(), filepath.Ext(f.path))}
+	m.version = parseVersion(leadingNumber.FindString(f.base()))
+	switch {
+	case m.version == nil && f.isSQL():
 		return misnamed(f, "node-pg-migrate")
+	case m.version == nil:
+		return nil
+	case !f.isSQL():
+		m.refusal = notSQL(f.path)
 	}
-	return &migration{key: strings.TrimSuffix(f.base(), filepath.Ext(f.path)), version: v}
+	return m
 }
 
 // parseNodePgMigrate returns the up section, which may follow the down section. Without markers, it is the whole file.

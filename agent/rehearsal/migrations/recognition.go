@@ -30,7 +30,9 @@ func (r *reader) chooseTool() (err error) {
 	if r.Transactions != AsTool {
 		rule = "its transactions are replaced by those that the options of the test ask for"
 	}
-	r.remark("migration tool: %s (%s); %s", r.tool.name, origin, rule)
+	if r.tool != plain || !r.isSingle {
+		r.remark("migration tool: %s (%s); %s", r.tool.name, origin, rule)
+	}
 
 	r.root = r.Path
 	if first := cmp.Or(r.topmost(r.tool.marks), r.topmost(r.tool.runs)); first != nil && r.tool.layout != recursive {
