@@ -66,6 +66,10 @@ func (r *reader) writeScript() error {
 
 	r.plan.Script = w.out.String()
 	r.plan.HasTransactions = true
+	if r.tool != plain && countStatements(splitQuery(r.plan.Script)) == 0 { // a plain file may mark an omitted step
+		return refuse(units[len(units)-1].source.path, r.tool.name+" would run no statement of this migration",
+			"Put the statements into its up section, or skip an empty migration with --after.")
+	}
 	return nil
 }
 

@@ -118,10 +118,10 @@ func (d deployment) runTool() (o observation, output string) {
 
 // runScript runs a plan as the agent does.
 func (d deployment) runScript(plan *migrations.Plan) observation {
-	script, err := risk.Parse(plan.Script)
-	if plan.AllApplied || strings.Contains(fmt.Sprint(err), "has no statement") {
+	if plan.AllApplied {
 		return d.observe(false)
 	}
+	script, err := risk.Parse(plan.Script)
 	if err != nil {
 		d.t.Fatalf("the files are valid, but their script is not: %v\n%s", err, plan.Script)
 	}
