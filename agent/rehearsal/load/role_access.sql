@@ -7,9 +7,10 @@ dependencies AS (
      AND classid NOT IN ('pg_database'::regclass, 'pg_default_acl'::regclass)),
 owned AS (SELECT classid, objid FROM dependencies WHERE deptype = 'o' AND refobjid IN (TABLE controlled)),
 role_dependent (classid, objid) AS (
-  SELECT tableoid, oid FROM pg_class WHERE oid >= 16384 AND (relrowsecurity OR relkind = 'v')
+  SELECT tableoid, oid FROM pg_class WHERE oid >= 16384 AND relkind = 'v'
   UNION SELECT tableoid, oid FROM pg_proc WHERE oid >= 16384 AND prosecdef
-  EXCEPT SELECT classid, objid FROM pg_depend WHERE deptype = 'e'),
+  EXCEPT SELECT classid, objid FROM pg_depend WHERE deptype = 'e'
+  UNION SELECT tableoid, oid FROM pg_class WHERE relrowsecurity),
 former_superusers AS (
   SELECT rolname FROM pg_roles
    WHERE rolbypassrls AND pg_has_role(oid, 'pg_read_all_data', 'USAGE')

@@ -73,3 +73,23 @@ func TestStatementsRunUnderTheirRolesUnlessTheTesterWouldGainPrivileges(t *testi
 		l.Run("next", "DROP TABLE shop.audit; DROP TRIGGER audit ON shop.orders")
 	}
 }
+
+func TestRowSecurityOfAnExtensionPreventsALogin(t *testing.T) {
+	t.Parallel()
+	l := newLoaded(t)
+	l.Run("next", "CREATE ROLE app LOGIN")
+
+	for _, c := range []struct {
+		sql  string
+		want workload.Access
+	}{
+		{"CREATE VIEW public.v AS SELECT; ALTER EXTENSION plpgsql ADD VIEW public.v", workload.ByLogin},
+		{"CREATE TABLE public.job (); ALTER EXTENSION plpgsql ADD TABLE public.job", workload.ByLogin},
+		{"ALTER TABLE public.job ENABLE ROW LEVEL SECURITY", workload.Denied},
+	} {
+		l.Run("next", c.sql)
+		if got, err := (instanceRoles{l.Lease, "clerk"}).Access(t.Context(), "app"); got != c.want || err != nil {
+			t.Errorf("after %s: access = %q (%v), want %q", c.sql, got, err, c.want)
+		}
+	}
+}
