@@ -71,7 +71,9 @@ func TestNewConstraintsAreCheckedOnRecentWrites(t *testing.T) {
 	d.decide(t, "GRANT TEST ON PREDICTIVE INSTANCE masked TO analyst")
 	const trigger = "CREATE TRIGGER t AFTER UPDATE ON jobs FOR EACH ROW WHEN (NEW.state = 'running') EXECUTE FUNCTION refuse()"
 	for _, c := range []struct{ login, instance, want string }{
-		{"analyst", "weekly", "SQLSTATE 22012"}, {"alice", "weekly", "pass:"}, {"analyst", "masked", "pass:"},
+		{"analyst", "weekly", "SQLSTATE 22012"},
+		{"alice", "weekly", "because your login may not read the captured rows"},
+		{"analyst", "masked", "because the instance masks or omits their column"},
 	} {
 		d.wantOutput(t, c.login, "TEST RELEASE "+quote.Standard(trigger)+" ON "+c.instance+" WITH (duration = '1 ms', "+
 			"max_block = '1 min', only_statements = on, statements = '1/h: UPDATE jobs SET state = $1 WHERE id = $2')", c.want)

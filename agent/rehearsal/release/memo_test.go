@@ -16,7 +16,8 @@ import (
 // registeredInstance gives its copies a cache and differences, as the orchestrator does.
 type registeredInstance struct {
 	*hosttest.Instance
-	cache sync.Map
+	cache       sync.Map
+	differences difference.Record
 }
 
 func (i *registeredInstance) Copy(ctx context.Context, name string) (*host.Lease, error) {
@@ -25,15 +26,14 @@ func (i *registeredInstance) Copy(ctx context.Context, name string) (*host.Lease
 		return nil, err
 	}
 	lease.Cache = &i.cache
-	lease.Compare = func(context.Context) (difference.Record, error) {
-		return difference.Record{{Kind: difference.Excluded, Table: "public.customers"}}, nil
-	}
+	lease.Compare = func(context.Context) (difference.Record, error) { return i.differences, nil }
 	return lease, nil
 }
 
 func TestLaterTestsReuseMeasurementsUntilTheInstanceChanges(t *testing.T) {
 	t.Parallel()
-	instance := &registeredInstance{Instance: newTestInstance(t)}
+	instance := &registeredInstance{Instance: newTestInstance(t),
+		differences: difference.Record{{Kind: difference.Excluded, Table: "public.customers"}}}
 	r, err := rehearsal.New(rehearsal.Options{Dir: pgtest.Dir(t), Instances: instance,
 		Source: func(string) (rehearsal.Source, error) {
 			return rehearsal.Source{SystemID: "1", Predictor: noLoad{}}, nil

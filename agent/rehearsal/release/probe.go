@@ -143,13 +143,15 @@ func (t *measurement) confirmSlowCalls(ctx context.Context) error {
 func (t *measurement) redrawKeys(ctx context.Context) error {
 	for i, c := range t.Compared {
 		for round, repeat := 0, c.FailsOnKey(); repeat && round <= confirmations; round++ {
-			p, err := t.probeAnew(ctx, t.Projection.Statements[i])
+			o, err := t.workload(ctx, t.candidate)
 			if err != nil {
 				return err
 			}
-			if r := p.Result(); r.Failed() < r.Calls && (!p.Deferred || c.Before.Deferred) {
-				p.Index = i
-				p.Calls = slices.DeleteFunc(p.Calls, judge.ViolatesKey)
+			p, err := t.replay.Redraw(ctx, o, i)
+			if err != nil {
+				return err
+			}
+			if len(p.Calls) > 0 && (!p.Deferred || c.Before.Deferred) {
 				c.After = p
 			}
 			repeat = t.SeemsSlower(c)

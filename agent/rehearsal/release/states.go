@@ -8,8 +8,10 @@ import (
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/release/facts"
+	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/sql/quote"
+	"foreshadow/sql/sqlerr"
 )
 
 const (
@@ -17,32 +19,44 @@ const (
 	maxStateBytes = 64 << 10 // of their combinations
 )
 
+const unreadableStates = "the agent could not read them from the change log"
+
 // readStates returns the states that the application has recently written to a table of the copy. It reads them with the
-// privileges of the test's login, and only for the columns whose real values the instance has. After an error, the replay
-// takes its values from the instance.
+// privileges of the test's login, and only for the columns whose real values the instance has. After a failure, the
+// replay takes its values from the instance.
 func (t *measurement) readStates(ctx context.Context, oid uint32) (states workload.States) {
 	columns, err := rehearsal.OwnerRows[struct{ Table, Name string }](ctx, t.candidate, sqlFile("state_columns"), oid)
-	if err != nil || len(columns) == 0 {
+	if err != nil {
+		return workload.States{Failure: unreadableStates}
+	}
+	if len(columns) == 0 {
 		return states
 	}
 
 	table := columns[0].Table
-	differences := t.Differences.NamedIn(t.Owners.Of(facts.Unqualified(table)))
+	names := t.Owners.Of(facts.Unqualified(table))
+	differences := t.Differences.NamedIn(names)
 	for _, column := range columns {
-		if !slices.ContainsFunc(differences, func(d difference.Difference) bool { return hidesValues(d, column.Name) }) {
+		if slices.ContainsFunc(differences, func(d difference.Difference) bool { return hidesValues(d, column.Name) }) {
+			states.Hidden = append(states.Hidden, column.Name)
+		} else {
 			states.Columns = append(states.Columns, column.Name)
 		}
 	}
 	if states.Columns == nil {
 		return states
 	}
-
-	read := constraintChecker{t}.readCaptured
-	since, err := read(ctx, recentStartQuery(table, table, stateVersions, t.runner.Now()), 1)
-	if err != nil || since == "" {
+	if len(t.Differences.OutdatedFor(names)) > 0 { // a name may stand for a masked column now
+		states.Failure = "the instance's schema may be outdated"
 		return states
 	}
-	rows, _ := read(ctx, statesQuery(table, states.Columns, strings.TrimSpace(since)), maxStateBytes)
+
+	rows, err := t.queryStates(ctx, table, states.Columns)
+	if sqlerr.Code(err) == sqlerr.InsufficientPrivilege {
+		states.Failure = judge.Forbidden
+	} else if err != nil {
+		states.Failure = unreadableStates
+	}
 	for line := range strings.Lines(rows) {
 		switch change, values := parseState(line); {
 		case len(values) != len(states.Columns):
@@ -55,15 +69,20 @@ func (t *measurement) readStates(ctx context.Context, oid uint32) (states worklo
 	return states
 }
 
-// hidesValues reports whether the instance must not, or may not, have the primary's values of a column.
-func hidesValues(d difference.Difference, column string) bool {
-	switch d.Kind {
-	case difference.Masked, difference.Excluded, difference.Omitted:
-		return d.Column == column || d.Column == "" && d.Object == ""
-	case difference.OutdatedSchema: // the name may stand for another column now
-		return true
+// queryStates returns the rows of recent_states.sql, or none if the table has no recent writes.
+func (t *measurement) queryStates(ctx context.Context, table string, columns []string) (string, error) {
+	read := constraintChecker{t}.readCaptured
+	since, err := read(ctx, recentStartQuery(table, table, stateVersions, t.runner.Now()), 1)
+	if err != nil || since == "" {
+		return "", err
 	}
-	return false
+	return read(ctx, statesQuery(table, columns, strings.TrimSpace(since)), maxStateBytes)
+}
+
+// hidesValues reports whether the instance must not have the primary's values of a column.
+func hidesValues(d difference.Difference, column string) bool {
+	isHiding := d.Kind == difference.Masked || d.Kind == difference.Excluded || d.Kind == difference.Omitted
+	return isHiding && (d.Column == column || d.Column == "" && d.Object == "")
 }
 
 func statesQuery(table string, columns []string, since string) string {

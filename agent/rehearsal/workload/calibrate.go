@@ -137,6 +137,7 @@ func (l *load) calibrate(ctx context.Context, conn *pgconn.PgConn) {
 		if primary := l.o.Statements[i]; primary.Measured && primary.Time <= quickMilliseconds*primary.Rate {
 			r.pool = s.avoidExcess(ctx, r.pool)
 		}
+		r.states.dropReplaced(s.likely)
 		c.pools[i] = r.pool
 	}
 	query(ctx, conn, "RESET statement_timeout")

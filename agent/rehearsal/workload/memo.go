@@ -32,8 +32,12 @@ func (r *Replay) Memo(probes map[int]*Probe) Memo {
 		if masking.ReadsClock(used.SQL, nil) { // its rows can change with time alone
 			continue
 		}
+		if used.states.isUnread {
+			continue
+		}
 
-		fixed := recipe{Statement: used.Statement, expected: used.expected, guessed: used.guessed, fresh: used.fresh}
+		fixed := recipe{Statement: used.Statement, expected: used.expected, guessed: used.guessed, fresh: used.fresh,
+			states: used.states}
 		for n := range rememberedSets {
 			fixed.pool = append(fixed.pool,
 				candidate{values: used.values(draw(r.l.o.Seed).next(n)), until: float64(n+1) / rememberedSets})

@@ -26,6 +26,11 @@ const (
 	ProbeTimeout = 10 * time.Second
 )
 
+const (
+	foreignKeyViolation = "23503"
+	uniqueViolation     = "23505"
+)
+
 //go:embed sql/work.sql
 var workSQL string
 
@@ -56,6 +61,11 @@ type Probe struct {
 	// RoleUnavailable says why the statement was not called under one of the roles that call it on the primary.
 	RoleUnavailable string
 
+	// WritesStates reports whether the calls store values from Options.States.
+	WritesStates bool
+	// StatesUnavailable says why a state column gets the instance's values instead.
+	StatesUnavailable string
+
 	// RejectedTypes is the error for a driver that still declares the parameter types from before the change.
 	RejectedTypes *pgconn.PgError
 	// SequenceRepair advances a sequence that gave a call a duplicate key.
@@ -84,6 +94,11 @@ type Outcome struct {
 	Checksum          uint64          // of the result, regardless of row order; 0 if there is none
 	Buffers, RowsRead int64
 	CPU, Time         time.Duration // Time excludes the server's waits for a CPU
+}
+
+// ViolatesKey reports whether a call violates a unique or foreign key constraint.
+func (o Outcome) ViolatesKey() bool {
+	return o.Err != nil && (o.Err.Code == uniqueViolation || o.Err.Code == foreignKeyViolation)
 }
 
 // Probe calls the statements that can run under each of their roles, and returns the probes by index. It calls include
@@ -143,6 +158,8 @@ func (r *Replay) probeAs(ctx context.Context, o Options, c caller, statements []
 		}
 		p.Role = c.role
 		p.RoleUnavailable = r.l.callers[i].unavailable
+		p.WritesStates = len(r.l.recipes[i].states.parameters) > 0
+		p.StatesUnavailable = r.l.recipes[i].states.unavailable
 		if known == nil || p.failures() > known.failures() {
 			probes[i] = p
 		}
@@ -218,7 +235,7 @@ func (r *Replay) probe(ctx context.Context, conn *pgx.Conn, p *Probe) error {
 	}
 
 	for _, c := range p.Calls {
-		if c.Err != nil && c.Err.Code == "23505" {
+		if c.Err != nil && c.Err.Code == uniqueViolation {
 			for _, row := range query(ctx, conn.PgConn(), sequenceRepairSQL, []byte(c.Err.SchemaName), []byte(c.Err.ConstraintName)) {
 				p.SequenceRepair = string(row[0])
 			}

@@ -50,6 +50,7 @@ type recipe struct {
 	guessed  []int      // parameter numbers
 	stored   []int      // indexes of the parameters whose values are written
 	fresh    []int      // indexes of the parameters that get new keys
+	states   stateUse
 	hotRows  int
 	plan     string
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/release/facts"
@@ -61,7 +63,7 @@ func (r *Record) MayNeedVacuum(c *Comparison) bool {
 // FailsOnKey reports whether a statement has a new error that other key values may avoid.
 func (c *Comparison) FailsOnKey() bool {
 	return c.Kind == Replayed && c.newError("", facts.Query{}).verdict == rehearsal.Fail &&
-		slices.ContainsFunc(c.After.Calls, ViolatesKey)
+		slices.ContainsFunc(c.After.Calls, workload.Outcome.ViolatesKey)
 }
 
 // judgeStatement compares errors, result columns, results, work and time, in this order.
@@ -168,8 +170,10 @@ func (c *Comparison) newError(after string, query facts.Query) finding {
 			continue
 		}
 		if c.Kind == NewVersion || (i < len(c.Before.Calls) && isNewError(c.Before.Calls[i], call)) {
-			cause = call.Err
 			failed++
+			if cause == nil || !isRaised(call.Err) { // other errors are more conclusive
+				cause = call.Err
+			}
 		}
 	}
 
@@ -191,6 +195,10 @@ func (c *Comparison) newError(after string, query facts.Query) finding {
 		f.verdict = rehearsal.Unknown
 		f.suspect = true
 		f.problem += ", with values copied from other rows"
+	case isRaised(cause) && failed < len(c.After.Calls) && query.Assigns && c.After.WritesStates:
+		f.verdict = rehearsal.Unknown
+		f.suspect = true
+		f.problem += ", with changes of state that the application may never make"
 	case cause.Code == uniqueViolation && c.After.SequenceRepair != "":
 		f.advice = adviceSequence + c.After.SequenceRepair + ";"
 	case cause.Code == notNullViolation:
@@ -213,12 +221,21 @@ func isNewError(before, after workload.Outcome) bool {
 	if before.Err == nil {
 		return !before.TimedOut
 	}
-	return after.Err.Code != before.Err.Code && ViolatesKey(before) && !ViolatesKey(after)
+	return after.Err.Code != before.Err.Code && before.ViolatesKey() && !after.ViolatesKey()
 }
 
-// ViolatesKey reports whether a call violates a unique or foreign key constraint.
-func ViolatesKey(call workload.Outcome) bool {
-	return call.Err != nil && (call.Err.Code == uniqueViolation || call.Err.Code == foreignKeyViolation)
+// isRaised reports whether an error comes from a RAISE statement of PL/pgSQL.
+func isRaised(e *pgconn.PgError) bool { return e.Routine == "exec_stmt_raise" }
+
+// statesUnavailable returns why a statement was not compared with all the states that the application writes, or "".
+func (c *Comparison) statesUnavailable() string {
+	switch {
+	case c.Kind != Replayed:
+		return ""
+	case c.Before.WritesStates && c.Before.Result().Failed() > 0:
+		return workload.StatesRejected
+	}
+	return c.Before.StatesUnavailable
 }
 
 // changedColumn describes a result column that is gone, or that drivers decode to another kind of value.

@@ -44,6 +44,30 @@ func TestFindingsAboutTypesSequencesAndStatementsThatDoNotRun(t *testing.T) {
 	}
 }
 
+func TestReplayedStatesAreJudgedAsGuesses(t *testing.T) {
+	t.Parallel()
+	raised := workload.Outcome{Err: &pgconn.PgError{Code: "P0001", Routine: "exec_stmt_raise"}}
+	writesStates := func(r *Record) {
+		r.Before[0].WritesStates = true
+		r.Compared[0].After.WritesStates = true
+	}
+	unreadable := func(r *Record) { r.Before[0].StatesUnavailable = Forbidden }
+	const unchecked = "Not checked: the states that a statement writes, because "
+
+	checkVerdicts(t, Script, []verdictCase{
+		{"accepted", writesStates, pass, ""},
+		{"some are refused", all(writesStates, callsAfter(3, raised)), unknown, "may never make"},
+		{"all are refused", all(writesStates, callsAfter(4, raised)), fail, "P0001"},
+		{"one has another error", all(writesStates, callsAfter(3, raised), callsAfter(1, failure("22012"))), fail, "22012"},
+		{"refused without states", callsAfter(3, raised), fail, "P0001"},
+		{"refused in a new row", all(writesStates, callsAfter(3, raised), statementText("INSERT INTO orders VALUES ($1)")),
+			fail, "P0001"},
+		{"refused before", all(writesStates, callsBefore(1, raised), callsAfter(1, raised)), pass,
+			unchecked + workload.StatesRejected},
+		{"unreadable", unreadable, pass, unchecked + Forbidden},
+	})
+}
+
 func TestSlowCallsWithTheSameIndexesAreRepeatedAfterVacuum(t *testing.T) {
 	t.Parallel()
 	slow := callsAfter(4, workload.Outcome{Rows: 1, Buffers: 20, Time: 10 * ms})

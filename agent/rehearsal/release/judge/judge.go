@@ -84,6 +84,7 @@ func Decide(record Record, limits Limits) Result {
 	j.reportRuns()
 	j.judgeStatements()
 	judgePrivileges(&j)
+	j.noteUnchecked("the states that a statement writes", (*Comparison).statesUnavailable)
 	judgePreparedStatements(&j)
 	judgeGaps(&j)
 	judgeIndexGaps(&j)

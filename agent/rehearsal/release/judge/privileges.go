@@ -36,9 +36,19 @@ func judgePrivileges(j *judgment) {
 		j.addDetail("%s", describe(unneeded, ", which none of its known statements needs"))
 	}
 
-	for _, i := range slices.Sorted(maps.Keys(j.Before)) {
-		if reason := j.Before[i].RoleUnavailable; reason != "" && j.influences[i] == actsOnRows && !j.Kind.ChangesServer() {
-			j.unchecked = append(j.unchecked, "the privileges of a statement's own role, because "+reason)
+	j.noteUnchecked("the privileges of a statement's own role", func(c *Comparison) string { return c.After.RoleUnavailable })
+}
+
+// noteUnchecked names a check that was omitted for a statement on whose rows the migration acts. reasonFor returns "" if
+// the check was made.
+func (j *judgment) noteUnchecked(check string, reasonFor func(*Comparison) string) {
+	for _, i := range slices.Sorted(maps.Keys(j.Compared)) {
+		c := j.Compared[i]
+		if c.Kind == NotRun || j.influences[i] != actsOnRows || j.Kind.ChangesServer() {
+			continue
+		}
+		if reason := reasonFor(c); reason != "" {
+			j.unchecked = append(j.unchecked, check+", because "+reason)
 			return
 		}
 	}

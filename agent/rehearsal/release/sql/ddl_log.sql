@@ -71,6 +71,12 @@ CREATE VIEW foreshadow_constraints (relation, kind, id, name, definition, is_val
 GRANT SELECT ON foreshadow_tables, foreshadow_old_constraints, foreshadow_columns, foreshadow_scans, foreshadow_names,
   foreshadow_constraints TO PUBLIC;
 
+-- Any other view that the tester does not own would prevent the load from logging in as a statement's role.
+ALTER EXTENSION plpgsql ADD VIEW foreshadow_columns;
+ALTER EXTENSION plpgsql ADD VIEW foreshadow_scans;
+ALTER EXTENSION plpgsql ADD VIEW foreshadow_names;
+ALTER EXTENSION plpgsql ADD VIEW foreshadow_constraints;
+
 -- A relay reads only the beginning of a long message, so the text is sent in parts. Base64 suits any client encoding.
 CREATE FUNCTION foreshadow_send(command jsonb) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
