@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 )
 
 // Replace creates or replaces a file atomically and durably. fill writes the content to a temporary file, which is
@@ -55,6 +56,9 @@ func WriteFile(path string, content []byte, mode fs.FileMode) error {
 func Rename(from, to string) error {
 	if err := os.Rename(from, to); err != nil {
 		return err
+	}
+	if runtime.GOOS == "windows" { // cannot sync a directory
+		return nil
 	}
 	return Sync(filepath.Dir(to))
 }

@@ -1,7 +1,8 @@
 // Package migrator runs a user's migration command for foreshadow test, so that it connects to the copy under test
 // instead of its usual database. It redirects the addresses in the command's arguments and variables, serves the copy
-// on a loopback port, and can cut the command off from the network. It must never print an argument or a variable's
-// value, because these can contain passwords.
+// on a loopback port, and can cut the command off from the network. foreshadow record also uses it, to run a test suite
+// with a proxy's host and port. It must never print an argument or a variable's value, because these can contain
+// passwords.
 package migrator
 
 import (
@@ -46,6 +47,7 @@ type Command struct {
 	Isolate   bool // run it in a network namespace that contains only the proxy
 	Input     io.Reader
 	Output    io.Writer // for both output streams and for messages
+	Stdout    io.Writer // if set, replaces Output for standard output
 
 	// Waited, if set, is called while the command runs, each time that it has waited for a CPU.
 	Waited func(time.Duration)
@@ -53,14 +55,20 @@ type Command struct {
 	dotenv []string // the assignments of the .env files, those that take precedence first
 }
 
-// Check returns the reason why the command cannot be run, without running it.
-func (c Command) Check(ctx context.Context) error {
-	if _, err := exec.LookPath(c.Args[0]); err != nil {
-		if !strings.ContainsAny(c.Args[0], "=: ") { // otherwise the quoted word may contain a password
-			return err
-		}
+// CheckProgram returns an error if the command's first word is not a program.
+func (c Command) CheckProgram() error {
+	_, err := exec.LookPath(c.Args[0])
+	if err != nil && strings.ContainsAny(c.Args[0], "=: ") { // the error quotes the word, which may contain a password
 		return sqlerr.New(sqlerr.InvalidParameterValue, "the first word after -- is not a program").
 			WithHint("Give the program and its arguments as separate words, and set variables with env.")
+	}
+	return err
+}
+
+// Check returns the reason why the command cannot be run on a copy, without running it.
+func (c Command) Check(ctx context.Context) error {
+	if err := c.CheckProgram(); err != nil {
+		return err
 	}
 	if _, err := c.redirectArguments(Address{}); err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 type connString struct {
 	start, end int
 	redirect   func(Address) string // returns a string of the same form for another address
+	separator  string               // between the keywords of a list; empty for a URL
 
 	usesDefaultServer bool // it names no server, so PGHOST and PGPORT apply
 }
@@ -30,11 +31,15 @@ func findConnStrings(text string) []connString {
 
 // redirectAll points every connection string in a text at the target.
 func redirectAll(text string, target Address) string {
+	return replaceConnStrings(text, func(c connString) string { return c.redirect(target) })
+}
+
+func replaceConnStrings(text string, replacement func(connString) string) string {
 	var out strings.Builder
 	copied := 0
 	for _, c := range findConnStrings(text) {
 		out.WriteString(text[copied:c.start])
-		out.WriteString(c.redirect(target))
+		out.WriteString(replacement(c))
 		copied = c.end
 	}
 	return out.String() + text[copied:]
@@ -143,7 +148,7 @@ func findKeywordLists(text string) (found []connString) {
 			continue
 		}
 
-		found = append(found, connString{start: list.start, end: list.end, redirect: func(a Address) string {
+		found = append(found, connString{start: list.start, end: list.end, separator: " ", redirect: func(a Address) string {
 			return strings.Join(append(a.libpqPairs(), list.sessionPairs...), " ")
 		}, usesDefaultServer: !list.hasAny("host", "hostaddr", "port", "service")})
 	}
@@ -171,7 +176,7 @@ func findSemicolonLists(text string) (found []connString) {
 		if list.hasAny("host") {
 			hostKeyword = "Host"
 		}
-		found = append(found, connString{start: list.start, end: list.end, redirect: func(a Address) string {
+		found = append(found, connString{start: list.start, end: list.end, separator: ";", redirect: func(a Address) string {
 			if usesLibpq {
 				return strings.Join(append(a.libpqPairs(), list.sessionPairs...), ";")
 			}

@@ -1,6 +1,7 @@
 package migrator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os/exec"
@@ -34,13 +35,26 @@ func (c Command) process(ctx context.Context, target Address, variables []string
 		fmt.Fprintln(c.Output, "foreshadow: redirected to the copy:", strings.Join(changed, ", "))
 	}
 
+	return c.newProcess(ctx, args, append(environment, variables...))
+}
+
+func (c Command) newProcess(ctx context.Context, args, environment []string) (*exec.Cmd, error) {
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Env = append(environment, variables...)
+	cmd.Env = environment
 	cmd.Stdin = c.Input
-	cmd.Stdout = c.Output
+	cmd.Stdout = cmp.Or(c.Stdout, c.Output)
 	cmd.Stderr = c.Output
 	cmd.WaitDelay = 5 * time.Second
 	return cmd, prepareProcess(cmd)
+}
+
+// RunUnchanged runs the command without redirecting any address, and returns its exit status.
+func (c Command) RunUnchanged(ctx context.Context) (int, error) {
+	cmd, err := c.newProcess(ctx, c.Args, c.Env)
+	if err != nil {
+		return 0, err
+	}
+	return c.runToExit(cmd)
 }
 
 func (c Command) runToExit(cmd *exec.Cmd) (int, error) {

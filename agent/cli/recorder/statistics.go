@@ -1,0 +1,125 @@
+package recorder
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/cli/migrator"
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/sql/quote"
+	"foreshadow/sql/sqlerr"
+)
+
+//go:embed statistics.sql
+var statisticsSQL string
+
+// These queries contain conninfo.Own, so that they are not recorded.
+const (
+	schemaSQL    = `SELECT ` + conninfo.Own + ` extnamespace::regnamespace::text FROM pg_extension WHERE extname = $1`
+	databasesSQL = `SELECT ` + conninfo.Own + ` ARRAY(SELECT oid FROM pg_database WHERE datname <> current_database())`
+	lossesSQL    = `SELECT ` + conninfo.Own + ` concat_ws(' ', dealloc, stats_reset) FROM {schema}.pg_stat_statements_info`
+)
+
+// A snapshot is the state of pg_stat_statements for the test database, and for the databases that the command creates.
+type snapshot struct {
+	otherDatabases []uint32
+	calls          map[string]int64 // by database, role and query
+	losses         string           // changes when entries are evicted or reset
+	hasHidden      bool             // the role may not read the statements of other roles
+}
+
+// recordFromStatistics records the statements whose counters rise while the command runs.
+func recordFromStatistics(ctx context.Context, command migrator.Command, database *testDatabase, recorded *recording) (int, error) {
+	before, err := readSnapshot(ctx, database, nil, func(string) {})
+	if err != nil {
+		return 0, err
+	}
+	command.Env = append(command.Env, database.variables...)
+	status, err := command.RunUnchanged(ctx)
+	if err != nil {
+		return status, err
+	}
+
+	after, err := readSnapshot(context.WithoutCancel(ctx), database, before, func(text string) {
+		tokens := scan(text)
+		if tokens.at(0).Is("prepare") {
+			tokens, _ = preparedQuery(tokens)
+		}
+		recorded.add(text, tokens, nil)
+	})
+	if err != nil {
+		return status, err
+	}
+
+	if after.losses != before.losses {
+		fmt.Fprintln(command.Output, "foreshadow: warning: entries of pg_stat_statements were evicted or reset, so "+
+			"statements may be missing. Raise pg_stat_statements.max.")
+	}
+	if after.hasHidden {
+		fmt.Fprintln(command.Output, "foreshadow: warning: the statements of other roles are hidden. "+
+			"If the command uses another role, connect as that role or as a member of pg_read_all_stats.")
+	}
+	if len(recorded.entries) == 0 && recorded.others == 0 {
+		return status, sqlerr.New(sqlerr.ObjectNotInState, "pg_stat_statements counted no statements, so no file was written").
+			WithHint("Check that the command uses this database, and that pg_stat_statements.track is not none.")
+	}
+	return status, nil
+}
+
+// readSnapshot calls executed with each statement that has run since the earlier snapshot, if there is one. It closes
+// its connection, because a test suite may drop the database.
+func readSnapshot(ctx context.Context, database *testDatabase, earlier *snapshot, executed func(text string)) (*snapshot, error) {
+	conn, err := pgx.ConnectConfig(ctx, database.config)
+	if err != nil {
+		return nil, fmt.Errorf("connect to the test database: %w", err)
+	}
+	defer conn.Close(ctx)
+
+	s := &snapshot{calls: map[string]int64{}}
+	if err := s.read(ctx, conn, earlier, executed); err != nil {
+		return nil, sqlerr.New(sqlerr.ObjectNotInState, "could not read pg_stat_statements: %v", err).
+			WithHint("Add pg_stat_statements to shared_preload_libraries, restart the server, and run " +
+				"CREATE EXTENSION pg_stat_statements in the test database. Version 1.9 or later is needed.")
+	}
+	return s, nil
+}
+
+func (s *snapshot) read(ctx context.Context, conn *pgx.Conn, earlier *snapshot, executed func(text string)) error {
+	var schema string
+	err := conn.QueryRow(ctx, schemaSQL, "pg_stat_statements").Scan(&schema)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return errors.New("the extension is not installed in the test database")
+	} else if err != nil {
+		return err
+	}
+
+	if err := conn.QueryRow(ctx, quote.Fill(lossesSQL, quote.Fields{"schema": schema})).Scan(&s.losses); err != nil {
+		return err
+	}
+	if earlier != nil {
+		s.otherDatabases = earlier.otherDatabases
+	} else if err := conn.QueryRow(ctx, databasesSQL).Scan(&s.otherDatabases); err != nil {
+		return err
+	}
+
+	var key, text string
+	var calls int64
+	var isHidden bool
+	query := quote.Fill(statisticsSQL, quote.Fields{"schema": schema})
+	rows, _ := conn.Query(ctx, query, s.otherDatabases) // ForEachRow returns the error
+	_, err = pgx.ForEachRow(rows, []any{&key, &calls, &text, &isHidden}, func() error {
+		s.calls[key] = calls
+		s.hasHidden = s.hasHidden || isHidden
+		hasRun := earlier != nil && calls > 0 && calls != earlier.calls[key]
+		if hasRun && !isHidden && !strings.Contains(text, conninfo.Own) {
+			executed(text)
+		}
+		return nil
+	})
+	return err
+}
