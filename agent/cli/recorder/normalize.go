@@ -16,7 +16,7 @@ type normalizer struct {
 	hasParameters bool
 
 	out      []byte
-	template template
+	template *template      // allocated separately, because it outlives the tokens
 	scopes   []scope        // one for the statement, and one for each open bracket
 	slotOf   map[string]int // by parameter, or by a constant with the tokens before it
 }
@@ -49,13 +49,13 @@ var typesWithModifiers = wordSet(`varchar char character varying bpchar numeric 
 // normalize takes a query's tokens, their text, and the declared types of its parameters.
 func normalize(source string, tokens tokenList, oids []uint32) *template {
 	n := normalizer{source: source, tokens: tokens, oids: oids, hasParameters: slices.ContainsFunc(tokens, isParameter),
-		out: make([]byte, 0, len(source)), scopes: []scope{{}}, slotOf: map[string]int{}}
+		out: make([]byte, 0, len(source)), template: &template{}, scopes: []scope{{}}, slotOf: map[string]int{}}
 	for i := 0; i < len(tokens); {
 		i = n.step(i)
 	}
 
 	n.template.text = string(n.out)
-	return &n.template
+	return n.template
 }
 
 func (n *normalizer) scope() *scope { return &n.scopes[len(n.scopes)-1] }

@@ -71,7 +71,8 @@ func startTLSServer(t *testing.T) *pgtest.Server {
 
 	// The server writes the files, so that it owns them.
 	for name, text := range map[string]string{"server.crt": certificate, "server.key": key} {
-		server.Exec(t, "postgres", fmt.Sprintf("COPY (SELECT string_to_table('%s', E'\\n')) TO PROGRAM 'umask 77; cat >%s'", text, name))
+		const write = `COPY (SELECT string_to_table('%s', E'\n')) TO PROGRAM 'umask 77; cat >%s'`
+		server.Exec(t, "postgres", fmt.Sprintf(write, text, name))
 	}
 	server.Exec(t, "postgres", "ALTER ROLE postgres PASSWORD 'secret'")
 	server.Exec(t, "postgres", "ALTER SYSTEM SET ssl = on")

@@ -14,7 +14,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// The limits of a recording. The size counts the text of the distinct statements.
+// The limits of a recording. The size counts the distinct statements, as template.size does.
 const (
 	maxStatements     = 250_000
 	maxRecordingBytes = 128 << 20

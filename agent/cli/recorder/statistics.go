@@ -20,9 +20,9 @@ var statisticsSQL string
 
 // These queries contain conninfo.Own, so that they are not recorded.
 const (
-	schemaSQL    = `SELECT ` + conninfo.Own + ` extnamespace::regnamespace::text FROM pg_extension WHERE extname = $1`
-	databasesSQL = `SELECT ` + conninfo.Own + ` ARRAY(SELECT oid FROM pg_database WHERE datname <> current_database())`
-	lossesSQL    = `SELECT ` + conninfo.Own + ` concat_ws(' ', dealloc, stats_reset) FROM {schema}.pg_stat_statements_info`
+	schemaSQL    = `SELECT /* foreshadow */ extnamespace::regnamespace::text FROM pg_extension WHERE extname = $1`
+	databasesSQL = `SELECT /* foreshadow */ ARRAY(SELECT oid FROM pg_database WHERE datname <> current_database())`
+	lossesSQL    = `SELECT /* foreshadow */ concat_ws(' ', dealloc, stats_reset) FROM {schema}.pg_stat_statements_info`
 )
 
 // A snapshot is the state of pg_stat_statements for the test database, and for the databases that the command creates.
@@ -34,18 +34,18 @@ type snapshot struct {
 }
 
 // recordFromStatistics records the statements whose counters rise while the command runs.
-func recordFromStatistics(ctx context.Context, command migrator.Command, database *testDatabase, recorded *recording) (int, error) {
-	before, err := readSnapshot(ctx, database, nil, func(string) {})
+func recordFromStatistics(ctx context.Context, command migrator.Command, db *testDatabase, recorded *recording) (int, error) {
+	before, err := readSnapshot(ctx, db, nil, func(string) {})
 	if err != nil {
 		return 0, err
 	}
-	command.Env = append(command.Env, database.variables...)
+	command.Env = append(command.Env, db.variables...)
 	status, err := command.RunUnchanged(ctx)
 	if err != nil {
 		return status, err
 	}
 
-	after, err := readSnapshot(context.WithoutCancel(ctx), database, before, func(text string) {
+	after, err := readSnapshot(context.WithoutCancel(ctx), db, before, func(text string) {
 		tokens := scan(text)
 		if tokens.at(0).Is("prepare") {
 			tokens, _ = preparedQuery(tokens)
