@@ -81,9 +81,11 @@ var systems = []system{
 	{"rehearsal", "contents forecast/risk hosts postgres", []string{
 		`agent/rehearsal agent/rehearsal/dismiss agent/rehearsal/migrations agent/rehearsal/workload`,
 		`agent/rehearsal/load`,
+		`agent/rehearsal/advise`,
+		`agent/rehearsal/queries`,
 		`agent/rehearsal/release/facts`,
 		`agent/rehearsal/release/judge`,
-		`agent/rehearsal/advise agent/rehearsal/drill agent/rehearsal/release`,
+		`agent/rehearsal/drill agent/rehearsal/release`,
 	}},
 	// A backtest measures the application's statements, so it needs workload.
 	{"orchestrator", "agent/rehearsal/workload contents hosts postgres", []string{

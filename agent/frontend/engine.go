@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"foreshadow/agent/database"
@@ -346,6 +347,7 @@ func redactReport(login engine.Login, p rehearsal.Report) rehearsal.Report {
 	if login.Account != "" || p.Tester != (rehearsal.Tester{}) && p.Tester == (rehearsal.Tester{Login: login.Name, Role: login.Role}) {
 		return p
 	}
+	p.Queries = nil
 	p.Reason, p.Steps = "", slices.Clone(p.Steps)
 	for i := range p.Steps {
 		p.Steps[i].Text, p.Steps[i].Detail = "", ""
@@ -390,6 +392,24 @@ func rehearsalSteps(p rehearsal.Report) (rows [][]any) {
 		rows = append(rows, []any{p.ID, int64(i + 1), s.Phase, nullIfZero(s.Text), nullIfZero(s.Lock), nullIfNegative(s.Duration),
 			nullIfNegative(s.Waited), nullIfNegative(s.Held), nullIfNegative(s.Blocked), nullIfNegative(s.LongestBlock), nullIfNegative(s.Rewritten),
 			nullIfNegative(s.WAL), nullIfZero(s.Verdict), nullIfZero(s.Detail)})
+	}
+	return rows
+}
+
+func rehearsalQueries(p rehearsal.Report) (rows [][]any) {
+	columns := func(w *rehearsal.Work) []any {
+		if w == nil {
+			return make([]any, 3)
+		}
+		return []any{w.Rows, w.RowsRead, w.Buffers}
+	}
+
+	for i, q := range p.Queries {
+		rows = append(rows, slices.Concat(
+			[]any{p.ID, int64(i + 1), nullIfZero(int64(q.Line)), q.Text, q.Verdict, nullIfZero(q.Cause), nullIfZero(q.Notes.String())},
+			columns(q.Ordinary), columns(q.Busiest),
+			[]any{nullIfZero(strings.Join(q.Indexes, "\n")), nullIfZero(q.IndexBytes)}, columns(q.Indexed)[1:],
+			[]any{nullIfZero(q.Dismissal)}))
 	}
 	return rows
 }

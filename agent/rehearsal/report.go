@@ -66,6 +66,7 @@ type Report struct {
 	P10, P50, P90 time.Time   `json:",omitzero"`
 	Statements    []Statement `json:"statements,omitempty"`
 	Steps         []Step      `json:"steps,omitempty"`
+	Queries       []Query     `json:"queries,omitempty"`
 	Needs         *Needs      `json:"needs,omitempty"`    // for a release; nil if not measured
 	Fidelity      *Fidelity   `json:"fidelity,omitempty"` // nil if no load ran
 }
@@ -116,6 +117,35 @@ type Step struct {
 	WAL          int64   `json:"wal"`           // bytes
 	Verdict      string  `json:"verdict,omitempty"`
 	Detail       string  `json:"detail,omitempty"`
+}
+
+// Query is the result for a statement that production does not run yet. It contains no values.
+type Query struct {
+	Text    string `json:"text"`
+	Line    int    `json:"line,omitempty"` // in the file of queries; 0 for statements_after
+	Verdict string `json:"verdict"`
+	Cause   string `json:"cause,omitempty"` // continues a sentence about the statement
+	Notes   Notes  `json:"notes,omitempty"`
+
+	// The costliest calls with an ordinary key, with the busiest key, and after Indexes were built. Each may be nil.
+	Ordinary *Work `json:"ordinary,omitempty"`
+	Busiest  *Work `json:"busiest,omitempty"`
+	Indexed  *Work `json:"indexed,omitempty"`
+
+	Indexes    []string `json:"indexes,omitempty"` // statements for the primary
+	IndexBytes int64    `json:"index_bytes,omitempty"`
+	Dismissal  string   `json:"dismissal,omitempty"` // the identifier that accepts the finding
+}
+
+// Work is the cost of one call, including its triggers and foreign keys.
+type Work struct {
+	Rows     int64 `json:"rows"` // returned or changed
+	RowsRead int64 `json:"rows_read"`
+	Buffers  int64 `json:"buffers"`
+}
+
+func (w Work) String() string {
+	return fmt.Sprintf("reads %s in %s, for %s", Count(w.RowsRead, "row"), Count(w.Buffers, "buffer"), Count(w.Rows, "row"))
 }
 
 // FindStep returns the first step of a phase, or the zero value.

@@ -50,6 +50,14 @@ func (n Notes) String() string {
 	return strings.Join(slices.DeleteFunc(slices.Clone(n), func(s string) bool { return s == "" }), "; ")
 }
 
+// Count returns a number with a noun.
+func Count[N int | int64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
 // Milliseconds converts a duration to the unit of reports.
 func Milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 

@@ -1,5 +1,5 @@
 name: Foreshadow
-description: Tests a pull request's migrations on a predictive instance, or creates or drops the pull request's copy.
+description: Tests a pull request's migrations and queries on a predictive instance, or creates or drops the pull request's copy.
 
 # The program foreshadow must be in PATH, and the PG* variables must name the agent and the login.
 inputs:
@@ -13,6 +13,8 @@ inputs:
     description: Further arguments of foreshadow test or foreshadow copy, one --flag=value on each line, without shell quoting.
   command:
     description: Shell command of a migration tool to test.
+  queries:
+    description: SQL file with the statements of the new version, as from foreshadow record.
   name:
     description: Name of the copy. The default is made of the numbers of the repository and the pull request.
   artifact:
@@ -40,6 +42,7 @@ runs:
         INPUT_INSTANCE: ${{ inputs.instance }}
         INPUT_ARGUMENTS: ${{ inputs.arguments }}
         INPUT_COMMAND: ${{ inputs.command }}
+        INPUT_QUERIES: ${{ inputs.queries }}
         INPUT_NAME: ${{ inputs.name }}
         PULL_REQUEST: ${{ github.event.pull_request.number }}
       run: |
@@ -54,6 +57,7 @@ runs:
         run_test() {
           reports=$(mktemp -d "$RUNNER_TEMP/foreshadow.XXXXXX")
           echo "**unknown**: the test did not run; see the log" >"$reports/summary.md"
+          [ -z "$INPUT_QUERIES" ] || set -- "$@" "--queries=$INPUT_QUERIES"
           [ -z "$INPUT_COMMAND" ] || set -- "$@" -- sh -ec "$INPUT_COMMAND"
           foreshadow test --markdown-file="$reports/summary.md" --junit-file="$reports/junit.xml" "$@" || status=$?
 

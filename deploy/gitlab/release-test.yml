@@ -1,10 +1,11 @@
-# Tests a merge request's migrations on a predictive instance, and creates and drops the merge request's copy.
+# Tests a merge request's migrations and queries on a predictive instance, and creates and drops the merge request's copy.
 # The program foreshadow must be in PATH. Variables:
 #
 #   AGENT_PGHOST, ...       the agent and the login, as in PGHOST, PGPORT, PGDATABASE, PGUSER and PGPASSWORD
 #   FORESHADOW_INSTANCE     name of the predictive instance
 #   RELEASE_TEST_ARGUMENTS  further arguments of foreshadow test, one --flag=value on each line, without shell quoting
 #   RELEASE_TEST_COMMAND    shell command of a migration tool to test
+#   RELEASE_TEST_QUERIES    SQL file with the statements of the new version, as from foreshadow record
 #   MERGE_REQUEST_COPY      "on" to keep a copy until the merge request is closed or the copy expires
 
 # Define this job again to give all jobs an image, tags or a before_script.
@@ -38,6 +39,7 @@ foreshadow-test:
       done <<END
       ${RELEASE_TEST_ARGUMENTS:-}
       END
+      [ -z "${RELEASE_TEST_QUERIES:-}" ] || set -- "$@" "--queries=$RELEASE_TEST_QUERIES"
       [ -z "${RELEASE_TEST_COMMAND:-}" ] || set -- "$@" -- sh -ec "$RELEASE_TEST_COMMAND"
 
       rm -f foreshadow-summary.md foreshadow-junit.xml

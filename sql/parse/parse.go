@@ -62,6 +62,7 @@ var statements = []row{
 	{"start test release on", startTest},
 	{"finish test release exit", finishTest},
 	{"test upgrade to", testUpgrade},
+	{"test queries", testQueries},
 	{"test settings", testSettings},
 	{"grant test on predictive instance", grantTest},
 	{"revoke test on predictive instance", revokeTest},

@@ -8,6 +8,12 @@ import (
 
 func testRelease(p *reader) ast.Statement { return testClauses(p, ast.TestRelease{Script: p.text()}) }
 
+// testQueries reads the short form of TEST RELEASE ” ON name WITH (queries = '...').
+func testQueries(p *reader) ast.Statement {
+	queries := ast.Param{Name: "queries", Value: p.text()}
+	return ast.TestRelease{Name: p.after("on").name(), Params: append(p.with(), queries)}
+}
+
 func testSettings(p *reader) ast.Statement {
 	return testClauses(p, ast.TestRelease{Settings: p.params()})
 }

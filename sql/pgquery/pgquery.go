@@ -67,6 +67,15 @@ func Normalize(sql string) (string, error) {
 	return pg.Normalize(sql)
 }
 
+// Fingerprint returns the same string for statements that differ only in their constants, parameters, aliases and the
+// lengths of their lists.
+func Fingerprint(sql string) (string, error) {
+	if err := Check(sql); err != nil {
+		return "", err
+	}
+	return pg.Fingerprint(sql)
+}
+
 // Ident quotes an identifier only if PostgreSQL requires it.
 func Ident(name string) string {
 	if t, _ := Tokens(name); len(t) != 1 || t[0].KeywordKind > pg.KeywordKind_UNRESERVED_KEYWORD {

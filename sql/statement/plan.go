@@ -9,6 +9,7 @@ import (
 // Plan is a node in the output of EXPLAIN (FORMAT JSON). The cost and the work include those of the children.
 type Plan struct {
 	Type         string  `json:"Node Type"`
+	Operation    string  `json:"Operation"` // of ModifyTable
 	Relationship string  `json:"Parent Relationship"`
 	Subplan      string  `json:"Subplan Name"`
 	Parallel     bool    `json:"Parallel Aware"`

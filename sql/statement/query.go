@@ -100,7 +100,20 @@ func (r *reader) selects(s *pg.SelectStmt, outer *scope, uses []use) *derived {
 		s.WindowClause, s.SortClause), sc)
 	r.expr(s.LimitOffset, sc, use{Place: Offset})
 	r.expr(s.LimitCount, sc, use{Place: Limit})
+	if s.LimitCount != nil {
+		r.markCursors(s.SortClause, sc)
+	}
 	return out
+}
+
+func (r *reader) markCursors(sortKeys []*pg.Node, sc *scope) {
+	for _, n := range sortKeys {
+		key := sc.referred(n.GetSortBy().GetNode())
+		for _, p := range r.params {
+			isBound := p.Place == Range && key.name != "" && p.Column == key.name && slices.Equal(p.Relations, key.relations)
+			p.Cursor = p.Cursor || isBound
+		}
+	}
 }
 
 // at returns an item, or zero beyond the end of the list.
@@ -232,9 +245,14 @@ func (sc *scope) referred(n *pg.Node) column {
 }
 
 // join records an equality between columns of two known relations. Negated conditions, such as NOT EXISTS, are not
-// joins.
+// joins. An unqualified column is taken to belong to another relation than the qualified one.
 func (r *reader) join(a, b column) {
-	if !r.negated && len(a.relations) == 1 && len(b.relations) == 1 && a.relations[0] != b.relations[0] {
+	if len(a.relations) == 1 {
+		b.relations = slices.DeleteFunc(slices.Clone(b.relations), func(i int) bool { return i == a.relations[0] })
+	} else if len(b.relations) == 1 {
+		a.relations = slices.DeleteFunc(slices.Clone(a.relations), func(i int) bool { return i == b.relations[0] })
+	}
+	if !r.negated && len(a.relations) == 1 && len(b.relations) == 1 {
 		r.out.Joins = append(r.out.Joins, Join{a.relations[0], b.relations[0], a.name, b.name})
 	}
 }

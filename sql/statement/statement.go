@@ -90,6 +90,8 @@ type Parameter struct {
 	Negated bool
 	// Optional is set if the parameter is tested for NULL, InArray if it is an element of ARRAY[...].
 	Optional, InArray bool
+	// Cursor is set for a bound on a sort key of a query with a LIMIT, as in keyset pagination.
+	Cursor bool
 	// Example is a valid value of an Option.
 	Example string
 }
@@ -118,6 +120,10 @@ type Statement struct {
 	Aggregate         bool        // always returns one row of aggregates
 	// SessionLock is set if the statement takes or releases a session-level advisory lock.
 	SessionLock bool
+	// Unconditional is set for an UPDATE or DELETE without WHERE.
+	Unconditional bool
+	// Created is the name of the table or view that a utility statement creates.
+	Created string
 
 	original string // the text that locations refer to
 }
@@ -180,7 +186,12 @@ func (r *reader) read(node *pg.Node) (Statement, error) {
 	r.out.Text = readable(r.sql.text, r.out.Command)
 	r.out.SQL = strings.TrimRight(strings.TrimSpace(r.sql.text), "; \n\t")
 	if r.out.Kind != Read && r.out.Kind != Write {
+		r.out.Created = cmp.Or(node.GetCreateStmt().GetRelation(), node.GetViewStmt().GetView(),
+			node.GetCreateTableAsStmt().GetInto().GetRel(), node.GetSelectStmt().GetIntoClause().GetRel()).GetRelname()
 		return r.out, nil
+	}
+	if update, deletion := node.GetUpdateStmt(), node.GetDeleteStmt(); update != nil || deletion != nil {
+		r.out.Unconditional = update.GetWhereClause() == nil && deletion.GetWhereClause() == nil
 	}
 	r.out.original = r.sql.text
 	r.query(node, nil, nil)

@@ -11,11 +11,11 @@ import (
 	"foreshadow/sql/pgquery"
 )
 
-// Term is a use of a column in a plan that a B-tree index could serve. It contains no constant.
+// Term is a use of a column in a plan that an index could serve. It contains no constant.
 type Term struct {
 	Alias, Column string
 	Key           string // the index key as SQL, such as email or lower(email)
-	Place         Place  // Equal or Range in a condition; Other in a sort key
+	Place         Place  // Equal, Range, Pattern or Part in a condition; Other in a sort key
 	Order         string // of a sort key, such as " DESC"
 	// Predicate is set if the whole condition has no constant, as in deleted_at IS NULL or NOT done.
 	Predicate string
@@ -23,6 +23,9 @@ type Term struct {
 
 // subplans matches the parts of a condition in EXPLAIN's output that are not SQL.
 var subplans = regexp.MustCompile(`(EXISTS)?\((hashed )?(Sub|Init)Plan \w+\)(\.col\d+)?`)
+
+var indexedOperators = map[string]Place{"=": Equal, "<": Range, "<=": Range, ">": Range, ">=": Range,
+	"~~": Pattern, "~~*": Pattern, "@>": Part, "&&": Part, "?": Part, "?|": Part, "?&": Part, "@@": Part}
 
 var sortOrder = regexp.MustCompile(`( DESC)?( NULLS (FIRST|LAST))?$`)
 
@@ -70,7 +73,7 @@ func terms(n *pg.Node) (out []Term) {
 	case null != nil:
 		return predicate(null.Arg, "", " IS NOT NULL")
 	case e != nil:
-		place := map[string]Place{"=": Equal, "<": Range, "<=": Range, ">": Range, ">=": Range}[pgquery.Last(e.Name)]
+		place := indexedOperators[pgquery.Last(e.Name)]
 		if place == Other {
 			return nil
 		}

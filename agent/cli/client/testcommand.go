@@ -23,6 +23,7 @@ import (
 type testCommand struct {
 	ConnectionFlags
 	Migration         string            `help:"File or directory of the migrations to test." xor:"change" placeholder:"DIR|FILE" type:"path"`
+	Queries           string            `help:"SQL file with the statements of the new version, as from foreshadow record. Those that production does not run yet are judged." placeholder:"FILE" type:"path"`
 	Tool              string            `help:"Migration tool whose rules apply to the files, such as dbmate or flyway, or plain. By default, it is recognized." placeholder:"NAME"`
 	Upgrade           int               `help:"Major version of PostgreSQL to test an upgrade to." xor:"change" placeholder:"VERSION"`
 	Set               map[string]string `help:"Setting to test; may be repeated." xor:"change" placeholder:"NAME=VALUE" mapsep:"none"`
@@ -37,7 +38,7 @@ type testCommand struct {
 	Isolate           bool              `help:"Run the command in a network namespace from which only the copy is reachable. Needs Linux."`
 	Keep              []string          `help:"Variable that the command gets unchanged, or .env file that may contain addresses that are not redirected; may be repeated." placeholder:"NAME"`
 	Connect           string            `help:"Address that the command gets: proxy (a loopback port), direct (the agent's, for containers) or auto." enum:"auto,proxy,direct" default:"auto"`
-	DismissFile       string            `help:"File with the identifiers of statements to leave out of the load. The default is .foreshadow-dismiss, if it exists." placeholder:"FILE" type:"path"`
+	DismissFile       string            `help:"File with the identifiers of statements to leave out of the load, and of accepted findings. The default is .foreshadow-dismiss, if it exists." placeholder:"FILE" type:"path"`
 	With              map[string]string `help:"Parameter of the TEST statement; may be repeated." placeholder:"NAME=VALUE" mapsep:"none"`
 	Format            string            `help:"Report format: text, json, markdown or junit." enum:"text,json,markdown,junit" default:"text"`
 	MarkdownFile      string            `help:"Also write the report to this file, as Markdown." placeholder:"FILE" type:"path"`
@@ -62,8 +63,12 @@ func (c testCommand) Validate(parsed *kong.Context) error {
 	if countFlag(parsed, "migration") > 1 { // kong keeps the last value, so the verdict would ignore the others
 		return errors.New("give --migration once; for several files, name their directory")
 	}
-	if c.hasChangeFlag() == (len(c.program) > 0) && !c.endsWithDSN() {
-		return errors.New("give one of --migration, --upgrade, --set, --fix, or a command after --")
+	if countFlag(parsed, "queries") > 1 {
+		return errors.New("give --queries once; concatenate several files")
+	}
+	hasOnlyQueries := c.Queries != "" && !c.hasChangeFlag() && len(c.program) == 0
+	if c.hasChangeFlag() == (len(c.program) > 0) && !c.endsWithDSN() && !hasOnlyQueries {
+		return errors.New("give one of --migration, --upgrade, --set, --fix, or a command after --; or only --queries")
 	}
 	if c.Migration == "" && (c.After != "" || c.Pending || c.SingleTransaction) {
 		return errors.New("--after, --pending and --single-transaction need --migration")
@@ -92,6 +97,7 @@ type releaseReport struct {
 	Reason     string          `json:"reason"`
 	Steps      []releaseStep   `json:"steps"`
 	Statements []loadStatement `json:"statements"`
+	Queries    []newStatement  `json:"queries,omitempty"`
 
 	// These are set only for --migration.
 	Tool       string               `json:"tool,omitempty"`
@@ -205,6 +211,9 @@ func (c testCommand) test(ctx context.Context, t terminal.Streams) (_ *releaseRe
 	if c.With, err = c.withDismissed(); err != nil {
 		return nil, err
 	}
+	if c.With, err = c.withQueries(); err != nil {
+		return nil, err
+	}
 	if c.Migration != "" {
 		return c.testMigrations(ctx, t)
 	}
@@ -260,7 +269,15 @@ func (r *releaseReport) read(ctx context.Context, conn *pgx.Conn) error {
 	if err := readRows(ctx, conn, &r.Steps, stepsSQL, r.Rehearsal); err != nil {
 		return err
 	}
-	return readRows(ctx, conn, &r.Statements, statementsSQL, r.Rehearsal)
+	if err := readRows(ctx, conn, &r.Statements, statementsSQL, r.Rehearsal); err != nil {
+		return err
+	}
+
+	err := readRows(ctx, conn, &r.Queries, queriesSQL, r.Rehearsal)
+	if isOlderAgent := sqlerr.Code(terminal.ServerError(err)) == sqlerr.UndefinedTable; isOlderAgent {
+		return nil
+	}
+	return err
 }
 
 // change builds the statement that tests a change other than --migration.
@@ -270,8 +287,10 @@ func (c testCommand) change() string {
 		return "START TEST RELEASE" + c.clauses(c.With)
 	case len(c.Set) > 0:
 		return "TEST SETTINGS " + parameterList(c.Set) + c.clauses(c.With)
+	case c.Upgrade != 0:
+		return fmt.Sprint("TEST UPGRADE TO ", c.Upgrade, c.clauses(c.With))
 	}
-	return fmt.Sprint("TEST UPGRADE TO ", c.Upgrade, c.clauses(c.With))
+	return "TEST RELEASE ''" + c.clauses(c.With)
 }
 
 func (c testCommand) clauses(with map[string]string) string {

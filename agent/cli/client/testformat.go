@@ -52,11 +52,12 @@ var testFormatsText string
 
 var testFormats = template.Must(template.New("").Funcs(template.FuncMap{
 	"text": value[string], "count": value[int64], "size": units.Size[int64],
-	"code":     func(s string) string { return markdownCode(&s) },
-	"indent":   func(s string) string { return "    " + strings.NewReplacer("\n", "\n    ", "\r", " ").Replace(s) },
-	"ms":       func(ms *float64) string { return units.Milliseconds(value(ms)) },
-	"seconds":  func(ms *float64) float64 { return value(ms) / 1000 },
-	"markdown": func(s string) string { return markdownText(&s) },
+	"code":          func(s string) string { return markdownCode(&s) },
+	"paragraphCode": func(s string) string { return strings.ReplaceAll(markdownCode(&s), `\|`, "|") },
+	"indent":        func(s string) string { return "    " + strings.NewReplacer("\n", "\n    ", "\r", " ").Replace(s) },
+	"ms":            func(ms *float64) string { return units.Milliseconds(value(ms)) },
+	"seconds":       func(ms *float64) float64 { return value(ms) / 1000 },
+	"markdown":      func(s string) string { return markdownText(&s) },
 	"xml": func(s string) (string, error) {
 		var b strings.Builder
 		err := xml.EscapeText(&b, []byte(s))

@@ -32,7 +32,10 @@ func (c testCommand) testMigrations(ctx context.Context, t terminal.Streams) (*r
 
 	r := &releaseReport{Instance: c.Instance, Verdict: verdictPass, Reason: "the instance has all migrations already",
 		Steps: []releaseStep{}, Statements: []loadStatement{}}
-	if !plan.AllApplied {
+	if plan.AllApplied && c.Queries != "" {
+		plan.Script = ""
+	}
+	if !plan.AllApplied || c.Queries != "" {
 		if r, err = c.testPlan(ctx, t, plan); err != nil {
 			return nil, err
 		}
@@ -65,8 +68,10 @@ func (c testCommand) transactions() (migrations.Transactions, error) {
 }
 
 func (c testCommand) testPlan(ctx context.Context, t terminal.Streams, plan *migrations.Plan) (*releaseReport, error) {
-	if err := c.checkSyntax(ctx, plan); err != nil {
-		return nil, err
+	if !plan.AllApplied {
+		if err := c.checkSyntax(ctx, plan); err != nil {
+			return nil, err
+		}
 	}
 	conn, err := c.dialForTest(ctx, t)
 	if err != nil {

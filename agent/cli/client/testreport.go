@@ -45,7 +45,7 @@ func (r *releaseReport) stepsOf(phase string) []releaseStep {
 // MainSteps returns the steps of the change that have a finding, and the longest ones, preferring those with a lock.
 func (r *releaseReport) MainSteps() []releaseStep {
 	steps := slices.DeleteFunc(slices.Clone(r.Steps), func(s releaseStep) bool {
-		return s.Phase == phaseAdvice || s.Phase == phaseStatement || s.Phase == phaseDetail
+		return s.Phase == phaseAdvice || s.Phase == phaseStatement || s.Phase == phaseQuery || s.Phase == phaseDetail
 	})
 	if slices.ContainsFunc(steps, func(s releaseStep) bool { return s.Lock != nil }) { // omits a tool's catalog queries
 		steps = slices.DeleteFunc(steps, func(s releaseStep) bool {
@@ -65,7 +65,7 @@ func (r *releaseReport) MainSteps() []releaseStep {
 
 // OmittedSteps returns the number of steps that MainSteps leaves out.
 func (r *releaseReport) OmittedSteps() int {
-	return len(r.Steps) - len(r.Advice()) - len(r.Findings()) - len(r.Details()) - len(r.MainSteps())
+	return len(r.Steps) - len(r.Advice()) - len(r.Findings()) - len(r.NewStatements()) - len(r.Details()) - len(r.MainSteps())
 }
 
 // junitSuite holds the test cases of the steps. The counts include the verdict.

@@ -19,6 +19,7 @@ func TestValuesEqualThoseOfTheAgent(t *testing.T) {
 		{verdictFail, rehearsal.Fail},
 		{verdictUnknown, rehearsal.Unknown},
 		{kindRelease, rehearsal.Release},
+		{phaseQuery, judge.PhaseQuery},
 		{phaseRepeat, rehearsal.PhaseRepeat},
 		{phaseDetail, rehearsal.PhaseDetail},
 		{phaseAdvice, judge.PhaseAdvice},

@@ -31,6 +31,9 @@ func Reason(e *pgconn.PgError) string {
 	return e.Message
 }
 
+// Refusal is like Reason, but adds the SQLSTATE.
+func Refusal(e *pgconn.PgError) string { return Reason(e) + " (SQLSTATE " + e.Code + ")" }
+
 // Explain converts a PostgreSQL error into one that is safe to show to any user.
 func Explain(err error) error {
 	var e *pgconn.PgError

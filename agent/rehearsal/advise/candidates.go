@@ -43,6 +43,7 @@ type index struct {
 	table         *table
 	keys, columns []string // the keys as SQL, and their columns
 	where         statement.Term
+	isInverted    bool // GIN instead of a B-tree
 	id            int
 	queries       []*query           // those that mention the first key or the predicate
 	costs         map[*query]float64 // their costs with this index and the chosen ones
@@ -149,7 +150,8 @@ func (r *run) combine(q *query, plan statement.Plan, generic bool) (out []*index
 	for _, t := range q.tables {
 		foreign := func(c statement.Term) bool {
 			s := t.stats.Column(c.Column)
-			return aliases[c.Alias] != t || t.Column(c.Column).Name == "" || s != nil && s.Width > maxKeyWidth
+			isUsable := c.Place <= statement.Range && (s == nil || s.Width <= maxKeyWidth)
+			return aliases[c.Alias] != t || t.Column(c.Column).Name == "" || !isUsable
 		}
 
 		var equal []statement.Term
@@ -253,13 +255,17 @@ func (x *index) within(y *index) bool {
 }
 
 func (x *index) prefixOf(e catalog.Index) bool {
-	return e.Valid && e.Method == "btree" && e.Predicate+x.where.Predicate == "" &&
+	return e.Valid && e.Method == "btree" && !x.isInverted && e.Predicate+x.where.Predicate == "" &&
 		slices.Equal(e.Terms[:min(len(e.Terms), len(x.keys))], x.keys)
 }
 
 // on returns the part of CREATE INDEX that follows the index's name.
 func (x *index) on(t *catalog.Table) string {
-	sql := fmt.Sprintf("ON %s (%s)", quote.Join([]string{t.Schema, t.Name}, ".", pgquery.Ident), strings.Join(x.keys, ", "))
+	sql := "ON " + quote.Join([]string{t.Schema, t.Name}, ".", pgquery.Ident)
+	if x.isInverted {
+		sql += " USING gin"
+	}
+	sql += " (" + strings.Join(x.keys, ", ") + ")"
 	if x.where.Predicate != "" {
 		sql += " WHERE " + x.where.Predicate
 	}

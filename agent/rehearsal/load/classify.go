@@ -109,6 +109,13 @@ func classify(usage []forecast.RoleUsage, changes []forecast.SchemaEvent, now ti
 	return all
 }
 
+// IsAboutSchema reports whether a statement uses only system catalogs and the tables of migration tools.
+func IsAboutSchema(s statement.Statement) bool {
+	c := candidate{parsed: s}
+	c.Text = s.Text
+	return c.classOfText() != current
+}
+
 func (c *candidate) classOfText() class {
 	if c.Text == series.OwnStatement || foreignKeyCheck.MatchString(c.Text) {
 		return internal

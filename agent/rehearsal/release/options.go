@@ -7,6 +7,7 @@ import (
 
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/load"
+	"foreshadow/agent/rehearsal/queries"
 	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/forecast/risk"
@@ -26,6 +27,7 @@ type releaseOptions struct {
 	mode        string // how pg_upgrade transfers files
 	jobs        int
 	after       []workload.Statement // additional statements of the new version
+	queries     queries.File
 
 	allowedLosses []string
 
@@ -68,6 +70,10 @@ func readReleaseOptions(kind string, params map[string]string) (o releaseOptions
 	o = releaseOptions{duration: 2 * time.Second, transaction: "auto", mode: "link", jobs: 1}
 	o.MaxBlock = time.Second
 	list := slices.Concat(changeParameters[kind], releaseParameters)
+	list = append(list, parameter.Definition[releaseOptions]{Name: "queries", Read: func(o *releaseOptions, _ string) (err error) {
+		o.queries, err = queries.ReadFile(params["queries"]) // with its leading lines, for the line numbers
+		return err
+	}})
 	loadParams := map[string]string{}
 	for _, name := range strings.Fields("statements only_statements roles dismiss hour load quantile connections") {
 		list = append(list, parameter.Definition[releaseOptions]{Name: name, Read: func(_ *releaseOptions, v string) error {

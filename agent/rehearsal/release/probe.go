@@ -160,20 +160,6 @@ func (t *measurement) redrawKeys(ctx context.Context) error {
 	return nil
 }
 
-// probeNewVersion calls the statements of the application's new version.
-func (t *measurement) probeNewVersion(ctx context.Context) error {
-	for i, s := range t.options.after {
-		t.step("new statements", int64(i), int64(len(t.options.after)), "statements")
-		p, err := t.probeAnew(ctx, s)
-		if err != nil {
-			return err
-		}
-		p.Index = len(t.Projection.Statements) + i
-		t.Compared[p.Index] = &judge.Comparison{Kind: judge.NewVersion, After: p}
-	}
-	return nil
-}
-
 // probeAnew calls a statement with parameters that are chosen on the changed copy.
 func (t *measurement) probeAnew(ctx context.Context, s workload.Statement) (*workload.Probe, error) {
 	o, err := t.workload(ctx, t.candidate)

@@ -1,5 +1,5 @@
-// Package release implements TEST RELEASE, TEST UPGRADE and TEST SETTINGS. It changes a copy of an instance, and
-// measures the effect on the projected load. Package judge derives the verdict from these measurements.
+// Package release implements TEST RELEASE, TEST QUERIES, TEST UPGRADE and TEST SETTINGS. It changes a copy of an instance,
+// and measures the effect on the projected load. Package judge derives the verdict from these measurements.
 package release
 
 import (
@@ -96,6 +96,7 @@ func newMeasurement(r *rehearsal.Runner, q Request) (t *measurement, err error) 
 		t.Settings[strings.ToLower(name)] = value
 	}
 
+	_, hasQueries := q.Params["queries"]
 	switch {
 	case q.Upgrade != 0:
 		t.Kind = judge.Upgrade
@@ -108,6 +109,8 @@ func newMeasurement(r *rehearsal.Runner, q Request) (t *measurement, err error) 
 	case q.command != nil:
 		t.Kind = judge.Command
 		t.Parsed = &risk.Script{} // its statements are not known in advance
+	case q.Script == "" && hasQueries:
+		t.Kind = judge.QueriesOnly
 	default:
 		t.Kind = judge.Script
 		t.Parsed, err = risk.Parse(q.Script)
@@ -168,8 +171,10 @@ func (t *measurement) run(ctx context.Context) (err error) {
 		if err := t.checkInstance(ctx); err != nil {
 			return err
 		}
-	} else if err := t.losses.readInstance(ctx, t); err != nil {
-		return err
+	} else if t.Kind != judge.QueriesOnly {
+		if err := t.losses.readInstance(ctx, t); err != nil {
+			return err
+		}
 	}
 
 	place, err := t.awaitTurn(ctx)
@@ -203,17 +208,22 @@ func (t *measurement) run(ctx context.Context) (err error) {
 	if err := t.measureChange(ctx); err != nil {
 		return err
 	}
+	if !t.stopped {
+		if err := judgeNewStatements(ctx, t); err != nil {
+			return err
+		}
+	}
 	compareAgain(ctx, t)
 	return nil
 }
 
 // measureChange applies the change to the candidate, and records its effects.
 func (t *measurement) measureChange(ctx context.Context) error {
+	if t.Kind == judge.QueriesOnly {
+		return nil
+	}
 	if t.Kind.ChangesServer() {
-		if err := t.testServer(ctx); err != nil || t.stopped {
-			return err
-		}
-		return t.probeNewVersion(ctx)
+		return t.testServer(ctx)
 	}
 
 	constraints := constraintChecker{t}
@@ -229,10 +239,7 @@ func (t *measurement) measureChange(ctx context.Context) error {
 	if err := markFewRows(ctx, t); err != nil {
 		return err
 	}
-	if err := markQuadraticSteps(ctx, t); err != nil {
-		return err
-	}
-	return t.probeNewVersion(ctx)
+	return markQuadraticSteps(ctx, t)
 }
 
 // prepareReplay chooses the parameters of every statement that memo lacks.

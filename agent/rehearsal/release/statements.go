@@ -32,7 +32,7 @@ func (t *measurement) selectLoad(ctx context.Context, instance host.Details) (er
 	}
 	t.Projection.AddRare()
 	t.SetsSearchPath = t.Projection.SetsSearchPath()
-	for _, s := range slices.Concat(t.Projection.Statements, t.options.after) {
+	for _, s := range t.Projection.Statements {
 		t.Queries = append(t.Queries, facts.ParseQuery(s.Text))
 	}
 	t.callsBefore = readCallCounts(t.source, t.runner.Now())

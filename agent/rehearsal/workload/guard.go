@@ -20,6 +20,11 @@ func NewGuard(server host.Control, primary string) Guard {
 	return Guard{SocketDir: dir, Primary: primary, Postmaster: postmaster}
 }
 
+// Session opens a connection of the load's own role.
+func (o Options) Session(ctx context.Context) (*pgx.Conn, error) {
+	return o.Guard.connect(ctx, o.Connect, "foreshadow probe")
+}
+
 // connect opens a connection with the given application_name, and rejects it unless the server is an instance.
 func (g Guard) connect(ctx context.Context, open Connect, application string) (*pgx.Conn, error) {
 	conn, err := open(ctx)

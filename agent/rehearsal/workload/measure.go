@@ -222,6 +222,9 @@ func explain(ctx context.Context, conn *pgconn.PgConn, sql string, values [][]by
 	return plans[0].Text(describeNode)
 }
 
+// PlanText returns the shape of a plan, without values.
+func PlanText(p statement.Plan) string { return p.Text(describeNode) }
+
 // describeNode returns a node's line in a plan's text. Conditions are omitted because they contain values.
 func describeNode(n statement.Plan) string {
 	line := n.Type
@@ -249,16 +252,21 @@ func Calls(ctx context.Context, o Options, n int) (calls []Call, err error) {
 	defer l.close()
 	for _, i := range l.busiest {
 		for seed := range n {
-			sql, values, literals := l.recipes[i].SQL, l.recipes[i].values(draw(seed)), map[int]string{}
-			for k, v := range values {
-				literals[k+1] = "NULL"
-				if v != nil {
-					literals[k+1] = quote.Literal(string(v))
-				}
-				literals[k+1] += "::" + l.known[l.types[i][k]].name
-			}
-			calls = append(calls, Call{i, statement.Bind(sql, literals)})
+			calls = append(calls, Call{i, l.bind(i, l.recipes[i].values(draw(seed)))})
 		}
 	}
 	return calls, nil
+}
+
+// bind returns a statement with values in place of its parameters.
+func (l *load) bind(i int, values [][]byte) string {
+	literals := map[int]string{}
+	for k, v := range values {
+		literals[k+1] = "NULL"
+		if v != nil {
+			literals[k+1] = quote.Literal(string(v))
+		}
+		literals[k+1] += "::" + l.known[l.types[i][k]].name
+	}
+	return statement.Bind(l.recipes[i].SQL, literals)
 }

@@ -73,19 +73,21 @@ func isLookup(p statement.Parameter) bool {
 }
 
 // origins assigns an origin to each mention. Relations are joined only if parameters search in more than one of them.
+// For a new statement one suffices, because the join shows which key has the most rows.
 func (r *recipe) origins() {
 	group := make([]int, len(r.mentions))
 	for i := range group {
 		group[i] = i
 	}
 
-	for _, j := range r.Joins {
-		if r.mentions[j.Left].table != nil && r.mentions[j.Right].table != nil {
-			from, to := group[j.Right], group[j.Left]
-			for i := range group {
-				if group[i] == from {
-					group[i] = to
-				}
+	joins := slices.DeleteFunc(slices.Clone(r.Joins), func(j statement.Join) bool {
+		return r.mentions[j.Left].table.column(j.LeftColumn, 0) == nil || r.mentions[j.Right].table.column(j.RightColumn, 0) == nil
+	})
+	for _, j := range joins {
+		from, to := group[j.Right], group[j.Left]
+		for i := range group {
+			if group[i] == from {
+				group[i] = to
 			}
 		}
 	}
@@ -100,11 +102,17 @@ func (r *recipe) origins() {
 		}
 	}
 
+	sizes := map[int]int{}
+	for _, g := range group {
+		sizes[g]++
+	}
+	isJoined := func(g int) bool { return len(asked[g]) > 1 || r.isNew && len(asked[g]) == 1 && sizes[g] > 1 }
+
 	joined := map[int]*origin{}
 	for i, m := range r.mentions {
 		switch o := joined[group[i]]; {
 		case m.table == nil:
-		case len(asked[group[i]]) < 2:
+		case !isJoined(group[i]):
 			m.origin = &origin{members: []*mention{m}, sample: m.table.sampled(false)}
 		case o == nil:
 			m.origin = &origin{members: []*mention{m}, sample: &sample{}}
@@ -115,7 +123,7 @@ func (r *recipe) origins() {
 		}
 	}
 
-	for _, j := range r.Joins {
+	for _, j := range joins {
 		if l, m := r.mentions[j.Left], r.mentions[j.Right]; l.origin != nil && l.origin == m.origin {
 			j.Left, j.Right = slices.Index(l.origin.members, l), slices.Index(l.origin.members, m)
 			l.origin.joins = append(l.origin.joins, j)

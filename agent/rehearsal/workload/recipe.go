@@ -18,7 +18,7 @@ import (
 func (l *load) newRecipe(ctx context.Context, conn *pgconn.PgConn, s statement.Statement, primary Statement,
 	oids []uint32) (*recipe, error) {
 	r := &recipe{Statement: s, expected: primary.Rows, measured: primary.Measured || primary.Rows > 0,
-		now: fmt.Sprintf("(now() + '%d s'::interval)", int64(l.ahead.Seconds()))}
+		isNew: primary.IsNew, now: fmt.Sprintf("(now() + '%d s'::interval)", int64(l.ahead.Seconds()))}
 	seen := map[*table]uint64{}
 	for _, rel := range s.Relations {
 		t := l.tables[relationName(rel)]
@@ -44,6 +44,9 @@ func (l *load) newRecipe(ctx context.Context, conn *pgconn.PgConn, s statement.S
 		sources := r.sources(ctx, conn, p, typ, renewed, l.moment)
 		if state := l.writtenState(ctx, r, p); state != nil && len(sources) > 0 {
 			sources = slices.Insert(sources, 0, state)
+		}
+		if value, ok := primary.Constants[p.Number]; ok && (len(sources) == 0 || r.keepsConstant(ctx, conn, p)) {
+			sources = constants(value)
 		}
 		r.choices = append(r.choices, r.complete(p, typ, sources))
 	}
@@ -108,6 +111,8 @@ func (r *recipe) sources(ctx context.Context, conn *pgconn.PgConn, p statement.P
 
 	m, c := r.find(p)
 	switch {
+	case r.isNew && m != nil && m.table.isEmpty && isStored(p): // no row can give a value
+		return nil
 	case p.Place == statement.Insert && m != nil && p.Distance == "":
 		sources := []source{r.inserted(m, c, p, renewed, moment)}
 		if renewed[c] {

@@ -35,6 +35,7 @@ type table struct {
 	foreignKeys []catalog.ForeignKey
 	underlying  []Use    // what a view reads
 	unreadable  string   // SQLSTATE if reading fails, as for a foreign table
+	isEmpty     bool     // the load's role sees no row
 	languages   []string // text search configurations of its indexes and generated columns
 	nullAtFirst []string // the columns that are NULL in new rows
 
@@ -50,6 +51,7 @@ type column struct {
 	unique             []string // unique indexes that contain the column
 	leading, reference bool     // first in the primary key; part of a foreign key
 	category           string
+	hasFewValues       *bool        // nil until it is needed
 	fresh              atomic.Int64 // counter for generated values
 	highest            int64        // the maximum; for a time, in seconds since 1970
 }
@@ -110,7 +112,8 @@ func tables(ctx context.Context, conn *pgx.Conn, statements []statement.Statemen
 			}
 		}
 
-		failure := conn.PgConn().Exec(ctx, "SET LOCAL statement_timeout = '2s'; SELECT FROM "+t.name+" LIMIT 1").Close()
+		tag, failure := conn.Exec(ctx, "SET LOCAL statement_timeout = '2s'; SELECT FROM "+t.name+" LIMIT 1")
+		t.isEmpty = failure == nil && tag.RowsAffected() == 0
 		if code(failure) != timedOut {
 			t.unreadable = code(failure)
 		}

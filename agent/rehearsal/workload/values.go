@@ -42,6 +42,7 @@ type recipe struct {
 	statement.Statement
 	expected float64 // rows per call
 	measured bool    // expected was measured on the primary; otherwise it is 0
+	isNew    bool    // production does not run it yet
 	now      string  // SQL for the current time of the data
 	mentions []*mention
 	joined   []*origin  // origins with several relations
@@ -146,7 +147,8 @@ func (r *recipe) ranges(m *mention, name, value, order string, s span) []source 
 }
 
 // fromRange returns a source of bounds for a range with about the given number of rows. It favors recent rows, as
-// applications do. A write with only an upper bound targets the oldest rows, like a cleanup job.
+// applications do. A write with only an upper bound targets the oldest rows, like a cleanup job. So does a new
+// statement, which must not fail because a guessed bound selects nearly all rows.
 func (r *recipe) fromRange(m *mention, name, value, order string, s span, rows float64) source {
 	key := value + "\x00" + order
 	o := m.table.ranges[key]
@@ -177,7 +179,7 @@ func (r *recipe) fromRange(m *mention, name, value, order string, s span, rows f
 			return o.values[n-1]
 		case s.both && s.lower:
 			return o.values[last-width]
-		case s.both || !s.lower && r.Kind == statement.Read && rows != anyNumber:
+		case s.both || !s.lower && r.Kind == statement.Read && rows != anyNumber && !r.isNew:
 			return o.values[last]
 		case s.lower:
 			return o.values[n-1-width]

@@ -38,6 +38,10 @@ type Statement struct {
 
 	HotRows     int      // for an UPDATE, see forecast.WriteShape
 	NullColumns []string // for an INSERT, the columns that are NULL in its new rows
+
+	// IsNew is set for Examples. Constants then holds the values from statement.Parameterize.
+	IsNew     bool
+	Constants map[int]string
 }
 
 // Group is a write transaction of the application. Its statements run in order between BEGIN and COMMIT.

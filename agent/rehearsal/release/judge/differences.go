@@ -111,6 +111,14 @@ func questionResult(j *judgment, result objection) objection {
 		}
 	}
 
+	if j.NewStatements != nil {
+		for _, f := range j.NewStatements.Findings {
+			if f.Verdict == result.verdict {
+				maps.Copy(names, f.Names)
+			}
+		}
+	}
+
 	causes := j.Differences.OutdatedFor(names)
 	if j.refused {
 		causes = append(causes, j.Differences.Of(difference.Omitted).NamedIn(j.namesOfStep(j.ErrStep))...)

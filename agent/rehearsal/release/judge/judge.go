@@ -70,28 +70,10 @@ func Decide(record Record, limits Limits) Result {
 		p.Steps = append(p.Steps, s.Step)
 	}
 
-	switch j.Kind {
-	case Script:
-		j.judgeScript()
-	case Command:
-		j.judgeCommand()
-	case Settings, Upgrade:
-		j.judgeServer()
+	if j.Kind != QueriesOnly {
+		j.judgeChange()
 	}
-	judgeConstraints(&j)
-	judgeLosses(&j)
-	j.judgeLocks()
-	j.reportRuns()
-	j.judgeStatements()
-	judgePrivileges(&j)
-	j.noteUnchecked("the states that a statement writes", (*Comparison).statesUnavailable)
-	judgePreparedStatements(&j)
-	judgeGaps(&j)
-	judgeIndexGaps(&j)
-	judgeDifferences(&j)
-	judgeSameNames(&j)
-	judgeSharedIDs(&j)
-	j.judgeCoverage()
+	judgeNewStatements(&j)
 
 	decisive := questionResult(&j, j.decisiveObjection())
 	p.Verdict = decisive.verdict
@@ -106,13 +88,39 @@ func Decide(record Record, limits Limits) Result {
 	}
 	j.listStatements(j.covered.failed)
 	j.listStatements(j.covered.unjudged)
-	if more := j.Projection.Textless; more > 0 {
+	if more := j.Projection.Textless; more > 0 && j.Kind != QueriesOnly {
 		j.addCheck(PhaseStatement, fmt.Sprint(more, " more"), rehearsal.Unknown,
 			"the agent has not read their texts; see foreshadow status")
 	}
 	j.reportDetails()
 	p.Steps = append(p.Steps, j.checks...)
 	return *p
+}
+
+// judgeChange judges the change itself, and its effect on the statements that production runs.
+func (j *judgment) judgeChange() {
+	switch j.Kind {
+	case Script:
+		j.judgeScript()
+	case Command:
+		j.judgeCommand()
+	default:
+		j.judgeServer()
+	}
+	judgeConstraints(j)
+	judgeLosses(j)
+	j.judgeLocks()
+	j.reportRuns()
+	j.judgeStatements()
+	judgePrivileges(j)
+	j.noteUnchecked("the states that a statement writes", (*Comparison).statesUnavailable)
+	judgePreparedStatements(j)
+	judgeGaps(j)
+	judgeIndexGaps(j)
+	judgeDifferences(j)
+	judgeSameNames(j)
+	judgeSharedIDs(j)
+	j.judgeCoverage()
 }
 
 func (j *judgment) addCheck(phase, text, verdict, detail string) {

@@ -180,7 +180,7 @@ func (j *judgment) judgeRefusal() objection {
 }
 
 // Refusal formats an error without row values.
-func Refusal(e *pgconn.PgError) string { return restore.Reason(e) + " (SQLSTATE " + e.Code + ")" }
+func Refusal(e *pgconn.PgError) string { return restore.Refusal(e) }
 
 // superuserChecks lists the PostgreSQL routines that require a superuser, or a privilege that no role has on an
 // instance.

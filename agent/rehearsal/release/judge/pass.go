@@ -1,7 +1,6 @@
 package judge
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -67,9 +66,4 @@ func (j *judgment) uncheckedSentence() string {
 	return " Not checked: " + listed.String() + "."
 }
 
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
+func count(n int, noun string) string { return rehearsal.Count(n, noun) }

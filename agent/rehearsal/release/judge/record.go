@@ -9,6 +9,7 @@ import (
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/load"
+	"foreshadow/agent/rehearsal/queries"
 	"foreshadow/agent/rehearsal/release/facts"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/forecast/risk"
@@ -23,13 +24,15 @@ const (
 	Command             // a migration that a tool runs on the client's host
 	Settings
 	Upgrade
+	QueriesOnly // no change; only new statements
 )
 
 // ChangesServer reports whether the change is not a migration.
 func (k Kind) ChangesServer() bool { return k == Settings || k == Upgrade }
 
 // subjects names the change in a verdict.
-var subjects = []string{Script: "the migration", Command: "the migration", Settings: "the change", Upgrade: "the upgrade"}
+var subjects = []string{Script: "the migration", Command: "the migration", Settings: "the change", Upgrade: "the upgrade",
+	QueriesOnly: "the release"}
 
 // Phases in which the load runs at its forecast rates.
 const (
@@ -62,13 +65,15 @@ type Record struct {
 
 	// The load. Statements are identified by their index in Projection.
 	Projection *load.Projection
-	Queries    []facts.Query // also of the new version's statements, which follow
+	Queries    []facts.Query
 	Skipped    []workload.Skipped
 	Before     map[int]*workload.Probe
 	Remembered int                         // probes in Before that an earlier test has made
 	Compared   map[int]*Comparison         // empty if the change failed
 	Saturated  bool                        // the host was saturated while slow calls were repeated
 	Runs       map[string]*workload.Report // by phase
+
+	NewStatements *queries.Result // nil if none were given, or if the change failed
 
 	// Kinds Script and Command.
 	MigrationRole  string
@@ -182,6 +187,6 @@ type ComparisonKind int
 // Kinds of comparisons.
 const (
 	Replayed   ComparisonKind = iota // has Before and After
-	NewVersion                       // a statement of the application's new version; has only After
+	NewVersion                       // the server accepts it only after the change; has only After
 	NotRun                           // has only Skipped
 )

@@ -61,6 +61,9 @@ func (j *judgment) decisiveObjection() objection {
 		}
 	}
 
+	if j.Kind == QueriesOnly {
+		return objection{verdict: rehearsal.Pass, summary: "no new statement is rejected or reads too much"}
+	}
 	if j.Kind.ChangesServer() {
 		return objection{verdict: rehearsal.Pass, summary: "no query got slower, failed or returned other rows"}
 	}

@@ -1,0 +1,219 @@
+package queries
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/advise"
+	"foreshadow/agent/rehearsal/workload"
+	"foreshadow/sql/statement"
+)
+
+const (
+	maxBuilds      = 4  // indexes that are tried for one statement
+	selectiveRatio = 10 // a condition that keeps more than one in this many rows is no cause of a scan
+)
+
+// builtIndex is an index on the copy. Its size is 0 if it could not be built.
+type builtIndex struct {
+	advise.Proposal
+	bytes int64
+}
+
+// describeCause continues a sentence about an excessive call.
+func (r *run) describeCause(c *cost) string {
+	t := c.costliestTable()
+	scans := r.proposer.ConditionsOn(c.plan, t.OID)
+	if keys := c.unindexedKeysOf(t); len(scans) == 0 && len(keys) > 0 {
+		return fmt.Sprintf("scans %s for each changed row, because foreign key %s has no index", t.Name, keys[0].Name)
+	}
+	if len(scans) == 0 {
+		return "reads much of " + t.Name + " in a trigger, function or materialized view"
+	}
+
+	scan := scans[max(0, slices.IndexFunc(scans, func(s advise.Conditions) bool { return s.Scan.Type == "Seq Scan" }))]
+	filtered, _ := statement.Plan{Filter: scan.Scan.Filter}.Terms()
+	isWhole := scan.Scan.IndexCond+scan.Scan.RecheckCond == ""
+	isSelective := scan.Scan.Rows <= float64(t.Rows/selectiveRatio)
+	switch {
+	case isWhole && isSelective && len(scan.Filters) > 0:
+		return fmt.Sprintf("scans %s, because no index serves its condition on %s", t.Name, listKeys(scan.Filters))
+	case isWhole && isSelective && scan.Scan.Filter != "":
+		return fmt.Sprintf("scans %s, because no index serves its condition", t.Name)
+	case isWhole && len(scan.Joins) > 0:
+		return fmt.Sprintf("scans %s to join it on %s", t.Name, listKeys(scan.Joins))
+	case len(scan.SortKeys) > 0 && c.plan.Type == "Limit":
+		return fmt.Sprintf("reads all matching rows of %s to sort them by %s", t.Name, listKeys(scan.SortKeys))
+	case isWhole && scan.Scan.Filter == "":
+		return "reads all of " + t.Name
+	case !isWhole && len(filtered) > 0:
+		return fmt.Sprintf("filters many rows of %s, because its index lacks %s", t.Name, listKeys(filtered))
+	}
+	return "reads many more rows of " + t.Name + " than it returns"
+}
+
+func listKeys(terms []statement.Term) string {
+	var keys []string
+	for _, term := range terms {
+		if !slices.Contains(keys, term.Key) {
+			keys = append(keys, term.Key)
+		}
+	}
+	return strings.Join(keys, ", ")
+}
+
+// advise completes the findings on excessive statements. All statements have been judged before the first index is built.
+func (r *run) advise(ctx context.Context) error {
+	var excessive []*Finding
+	for i, f := range r.result.Findings {
+		if f.excessive != nil {
+			excessive = append(excessive, &r.result.Findings[i])
+		}
+	}
+	if len(excessive) == 0 {
+		return nil
+	}
+
+	// A tester may own the function of an event trigger, which must not run as a superuser.
+	if _, err := r.owner.Exec(ctx, "SET session_replication_role = replica"); err != nil {
+		return err
+	}
+	today := r.RowsToday(ctx)
+	for i, f := range excessive {
+		f.noteGrowth(today)
+		f.Action = "Correct the other statements first; indexes are tried for " + rehearsal.Count(maxAdvised, "statement") + "."
+		if i >= maxAdvised {
+			continue
+		}
+		r.Step("indexes", int64(i), int64(min(len(excessive), maxAdvised)), "statements")
+		if err := r.findIndexes(ctx, f); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// noteGrowth assumes that the work is proportional to the rows of the costliest table.
+func (f *Finding) noteGrowth(today map[string]float64) {
+	c := f.excessive.worst(f.limit)
+	t := c.costliestTable()
+	var rows float64
+	for _, part := range t.Parts {
+		rows += today[part]
+	}
+
+	isAcceptable := rows < largeTableRows || float64(c.work())*rows <= float64(f.limit*t.Rows)
+	f.Notes.AddIf(rows > 0 && isAcceptable && !c.timedOut, "it is probably acceptable today, when %s has %.0f rows, "+
+		"but not with the %d rows at the horizon", t.Name, rows, t.Rows)
+}
+
+// findIndexes builds indexes until the statement is no longer excessive, and reports those that the planner then uses.
+// An index that does not help alone remains, because a join or an OR can need several.
+func (r *run) findIndexes(ctx context.Context, f *Finding) (err error) {
+	calls := workload.Variant{Ordinary: []string{f.excessive.ordinary.sql}}
+	if f.excessive.busiest != nil {
+		calls.Busiest = f.excessive.busiest.sql
+	}
+	before := f.excessive.worst(f.limit)
+	costs := *f.excessive
+
+	tried := map[string]bool{}
+	for costs.worst(f.limit).isExcessive(f.limit) && len(tried) < maxBuilds {
+		proposals := r.propose(costs.worst(f.limit))
+		next := slices.IndexFunc(proposals, func(p advise.Proposal) bool { return !tried[p.Prefix] })
+		if next < 0 {
+			break
+		}
+		tried[proposals[next].Prefix] = true
+		if err := r.build(ctx, proposals[next]); err != nil {
+			return err
+		}
+		if costs, err = r.measureVariant(ctx, calls, f.limit); err != nil {
+			return err
+		}
+	}
+
+	after := costs.worst(f.limit)
+	for _, prefix := range slices.Sorted(maps.Keys(r.built)) {
+		isUsed := costs.ordinary.uses(prefix) || costs.busiest.uses(prefix) || before.isDeduced && tried[prefix]
+		if isUsed && (!after.isExcessive(f.limit) || worseBy*after.work() <= before.work()) {
+			f.Indexes = append(f.Indexes, r.built[prefix].DDL...)
+			f.IndexBytes += r.built[prefix].bytes
+		}
+	}
+
+	f.Action = "Rewrite the statement so that it reads fewer rows."
+	switch {
+	case len(tried) == 0:
+		f.Notes = append(f.Notes, "no index was found that could help")
+	case f.Indexes == nil:
+		f.Notes = append(f.Notes, fmt.Sprintf("no index helps (%d tried)", len(tried)))
+	case after.isExcessive(f.limit):
+		f.Indexed = after.report()
+		f.Notes = append(f.Notes, "the index helps, but not enough")
+	default:
+		f.Indexed = after.report()
+		f.Action = "Add the index in the report."
+	}
+	return nil
+}
+
+func (c *cost) uses(prefix string) bool {
+	return c != nil && slices.ContainsFunc(c.indexes, func(name string) bool { return strings.HasPrefix(name, prefix) })
+}
+
+// propose returns the indexes for the costliest table of a call, and then for its other large tables.
+func (r *run) propose(c *cost) (proposals []advise.Proposal) {
+	tables := slices.SortedFunc(maps.Keys(c.reads), func(a, b *table) int {
+		if difference := c.reads[b].work() - c.reads[a].work(); difference != 0 {
+			return int(difference)
+		}
+		return int(a.OID) - int(b.OID)
+	})
+
+	for _, t := range slices.DeleteFunc(tables, func(t *table) bool { return !t.isLarge() }) {
+		for _, key := range c.unindexedKeysOf(t) {
+			proposals = append(proposals, r.proposer.ForColumns(t.OID, key.Columns)...)
+		}
+		for _, scan := range r.proposer.ConditionsOn(c.plan, t.OID) {
+			proposals = append(proposals, r.proposer.ForScan(scan)...)
+		}
+	}
+	return proposals
+}
+
+// build creates an index, unless an earlier statement needed it too. The server may refuse it, as for keys that are too
+// long or have no operator class.
+func (r *run) build(ctx context.Context, p advise.Proposal) error {
+	if _, exists := r.built[p.Prefix]; exists {
+		return nil
+	}
+
+	index := builtIndex{Proposal: p}
+	_, err := r.owner.Exec(ctx, p.Build)
+	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && slices.Contains([]string{"42", "54"}, refused.Code[:2]) {
+		r.built[p.Prefix] = index
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	err = r.owner.QueryRow(ctx, "SELECT sum(pg_relation_size(n)) FROM unnest($1::text[]) n", p.Names).Scan(&index.bytes)
+	r.built[p.Prefix] = index
+	for _, t := range r.tables {
+		t.unindexedKeys = slices.DeleteFunc(t.unindexedKeys, func(k catalog.ForeignKey) bool {
+			own := r.proposer.ForColumns(t.OID, k.Columns)
+			return len(own) > 0 && own[0].Prefix == p.Prefix
+		})
+	}
+	return err
+}

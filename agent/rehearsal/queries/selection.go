@@ -1,0 +1,158 @@
+package queries
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/rehearsal/load"
+	"foreshadow/agent/rehearsal/workload"
+	"foreshadow/sql/pgquery"
+	"foreshadow/sql/statement"
+)
+
+// Omission is a reason why a statement is not judged. The values appear in reports.
+type Omission string
+
+// Omissions.
+const (
+	InProduction Omission = "that production runs already"
+	NotQueries   Omission = "for DDL, transactions and sessions"
+	AboutSchema  Omission = "on catalogs and the tables of migration tools"
+	CleanUp      Omission = "that update or delete all rows"
+	TestTables   Omission = "on tables that exist only in tests"
+)
+
+// maxForms is the number of texts that are called for statements that differ only in their constants. A constant can
+// decide the plan, but a test suite may send thousands.
+const maxForms = 4
+
+// newQuery is a statement to judge.
+type newQuery struct {
+	Statement
+	fingerprint string
+	predecessor string // the text of production's statement that it replaces, or empty
+}
+
+// selectNew returns the statements to judge, and counts the others.
+func (r *run) selectNew(ctx context.Context) ([]newQuery, error) {
+	production := map[string]string{} // by fingerprint
+	for _, s := range r.Production {
+		if fingerprint, err := pgquery.Fingerprint(s.Text); err == nil && s.Measured {
+			production[fingerprint] = s.Text
+		}
+	}
+
+	var selected []newQuery
+	forms := map[string][]string{}
+	for i, s := range r.File.Statements {
+		r.Step("new statements", int64(i), int64(len(r.File.Statements)), "statements")
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		fingerprint, err := pgquery.Fingerprint(s.SQL)
+		if err != nil || s.Line == 0 { // one with a rate is always judged
+			selected = append(selected, newQuery{Statement: s, fingerprint: fmt.Sprint("#", i)})
+			continue
+		}
+
+		known := forms[fingerprint]
+		if len(known) >= maxForms || slices.Contains(known, s.SQL) {
+			continue
+		}
+		forms[fingerprint] = append(known, s.SQL)
+		omission := InProduction
+		if production[fingerprint] == "" {
+			omission = r.omissionOf(s.SQL)
+		}
+		if omission == "" {
+			selected = append(selected, newQuery{Statement: s, fingerprint: fingerprint})
+		} else if known == nil {
+			r.result.Omitted[omission]++
+		}
+	}
+
+	// A statement that the test suite still sends has not been replaced.
+	maps.DeleteFunc(production, func(fingerprint, _ string) bool { return forms[fingerprint] != nil })
+	findPredecessors(selected, slices.Sorted(maps.Values(production)))
+	return selected, nil
+}
+
+// omissionOf returns why a statement of the file is left out, or "". It also notes the tables that the file creates.
+func (r *run) omissionOf(sql string) Omission {
+	s, err := statement.Parse(sql)
+	switch {
+	case err != nil:
+		return ""
+	case s.Command == "CALL" || s.Command == "DO":
+		r.result.Procedures++
+		return NotQueries
+	case s.Kind > statement.Write || s.SessionLock:
+		r.File.testTables = append(r.File.testTables, s.Created)
+		return NotQueries
+	case load.IsAboutSchema(s):
+		return AboutSchema
+	case s.Unconditional:
+		return CleanUp
+	}
+	return ""
+}
+
+func findPredecessors(selected []newQuery, production []string) {
+	if len(selected) == 0 {
+		return
+	}
+	bySearch := map[string]string{}
+	for _, text := range production {
+		bySearch[searchOf(text)] = text
+	}
+	delete(bySearch, "")
+
+	for i, q := range selected {
+		selected[i].predecessor = bySearch[searchOf(q.SQL)]
+	}
+}
+
+// searchOf describes which rows a statement asks for: its command, its tables and the conditions on their columns.
+// Statements with the same description differ only in their form. It returns "" for an invalid statement.
+func searchOf(sql string) string {
+	s, err := statement.Parse(sql)
+	if err == nil {
+		s, err = statement.Parse(s.Text) // has parameters for all constants, like production's texts
+	}
+	if err != nil || len(s.Relations) == 0 {
+		return ""
+	}
+
+	var parts []string
+	for _, relation := range s.Relations {
+		parts = append(parts, "table "+relation.Name)
+	}
+	for _, p := range s.Parameters {
+		switch p.Place {
+		case statement.Equal, statement.In:
+			parts = append(parts, fmt.Sprintf("%s equal %t", p.Column, p.Negated))
+		case statement.Range, statement.Pattern, statement.Limit:
+			parts = append(parts, fmt.Sprintf("%s %d %s", p.Column, p.Place, p.Operator))
+		}
+	}
+	slices.Sort(parts)
+	return fmt.Sprintf("%s %t %q", s.Command, s.Aggregate, slices.Compact(parts))
+}
+
+// runnable returns a statement for workload.Examples, with the types that its driver declares. Drivers choose an
+// integer type by the value, so the server infers those.
+func runnable(sql string, types []string) workload.Statement {
+	casts := map[int]string{}
+	for i, name := range types {
+		isName := strings.Trim(name, `abcdefghijklmnopqrstuvwxyz0123456789_ []"`) == ""
+		if isName && !slices.Contains([]string{"", "unknown", "smallint", "integer", "smallint[]", "integer[]"}, name) {
+			casts[i+1] = fmt.Sprintf("$%d::%s", i+1, name)
+		}
+	}
+
+	text, constants := statement.Parameterize(statement.Bind(sql, casts))
+	return workload.Statement{Text: text, IsNew: true, Constants: constants}
+}

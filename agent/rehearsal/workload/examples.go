@@ -1,0 +1,251 @@
+package workload
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/sql/quote"
+	"foreshadow/sql/statement"
+)
+
+const (
+	keyDraws      = sampleRows // from which the frequencies of keys are estimated
+	ordinaryCalls = 3
+
+	// Positions in the lists of a parameter's sources.
+	singleElement = 1 // of recipe.list
+	infixPattern  = 1 // of patterns
+	wholeRange    = 2 // of recipe.ranges
+)
+
+// Example holds calls of a statement that production does not run yet.
+type Example struct {
+	Skipped *Skipped // if it cannot run
+	Tables  []NamedTable
+	Guessed bool // a parameter has only a default value
+
+	// Variants differ in values that only the application knows: the state that it asks for, and the form of a pattern.
+	Variants []Variant
+}
+
+// NamedTable is a relation that a statement names.
+type NamedTable struct {
+	OID     uint32 // 0 if it does not exist
+	Name    string // without its schema
+	Written bool
+	IsEmpty bool // the load's role sees no row
+}
+
+// Variant holds calls with the values in place of the parameters. They must not be shown.
+type Variant struct {
+	Ordinary []string
+	Busiest  string // with the key that has the most rows; empty if the statement searches for no key
+}
+
+// Examples returns an Example for each statement, which must have IsNew set. Nothing is known about the rows per call, so
+// there is no calibration, and the calls do not depend on the host's speed.
+func Examples(ctx context.Context, o Options) ([]Example, error) {
+	o.Calibration = &Calibration{Limit: 4 * time.Second, pools: map[int]pool{}}
+	for i := range o.Statements {
+		o.Calibration.pools[i] = nil
+	}
+	l, err := openAny(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	defer l.close()
+
+	examples := make([]Example, len(o.Statements))
+	for _, s := range l.skipped {
+		examples[s.Index].Skipped = &s
+	}
+	for i, s := range l.parsed {
+		for _, relation := range s.Relations {
+			named := NamedTable{Name: relation.Name, Written: relation.Written}
+			if t := l.tables[relationName(relation)]; t != nil {
+				named.OID = t.oid
+				named.IsEmpty = t.isEmpty
+			}
+			examples[i].Tables = append(examples[i].Tables, named)
+		}
+	}
+
+	query(ctx, l.watch.PgConn(), "SET statement_timeout = '1s'")
+	for _, i := range l.busiest {
+		examples[i].Guessed = len(l.recipes[i].guessed) > 0
+		examples[i].Variants = l.variants(ctx, i)
+	}
+	return examples, ctx.Err()
+}
+
+// keepsConstant reports whether a constant of a new statement is part of its meaning, like a state or a threshold.
+// Otherwise it is a value from a test, which no row of the instance has.
+func (r *recipe) keepsConstant(ctx context.Context, conn *pgconn.PgConn, p statement.Parameter) bool {
+	m, c := r.find(p)
+	switch {
+	case c == nil:
+		return true
+	case c.isKey() || c.isInstant():
+		return false
+	}
+	return !isLookup(p) || m.table.holdsStates(ctx, conn, c)
+}
+
+// holdsStates reports whether a column has few values, and is no key.
+func (t *table) holdsStates(ctx context.Context, conn *pgconn.PgConn, c *column) bool {
+	if c.hasFewValues == nil {
+		sql := "SELECT DISTINCT " + quote.Ident(c.name) + " FROM (SELECT * FROM " + t.from() + ") s LIMIT 100"
+		found := query(ctx, conn, sql)
+		c.hasFewValues = new(len(found) > 0 && len(found) <= maxStates)
+	}
+	return *c.hasFewValues && !c.isKey() && !c.isInstant()
+}
+
+func (l *load) variants(ctx context.Context, i int) (variants []Variant) {
+	r := l.recipes[i]
+	conn := l.watch.PgConn()
+	likely := l.likelySources(ctx, i)
+	rare := likely
+	indexed := likely
+	infix := likely.withPicks()
+
+	var keys []statement.Parameter
+	for _, p := range r.Parameters {
+		m, c := r.find(p)
+		_, hasConstant := l.o.Statements[i].Constants[p.Number]
+		switch {
+		case c == nil || p.Negated || hasConstant && r.keepsConstant(ctx, conn, p):
+		case p.Place == statement.Pattern:
+			infix.picks[p.Number-1] = infixPattern
+		case p.Place != statement.Equal && p.Place != statement.In:
+		case p.Expression == "" && m.table.holdsStates(ctx, conn, c):
+			rare = rare.withState(p, m.table.rarestState(ctx, conn, c))
+			indexed = indexed.withState(p, m.table.indexedState(c))
+		case p.Element == 0:
+			keys = append(keys, p)
+		}
+	}
+
+	ordinary, busiest := r.rankKeys(keys)
+	for _, sources := range []candidate{likely, rare, indexed, infix} {
+		if len(variants) > 0 && sources.hasSourcesOf(likely) {
+			continue
+		}
+
+		var v Variant
+		for _, d := range ordinary {
+			v.Ordinary = append(v.Ordinary, l.bind(i, r.fill(sources, d)))
+		}
+		v.Ordinary = slices.Compact(v.Ordinary)
+		if len(keys) > 0 {
+			v.Busiest = l.bind(i, r.fill(sources, busiest))
+		}
+		variants = append(variants, v)
+	}
+	return variants
+}
+
+// likelySources returns the most likely sources with which a call succeeds.
+func (l *load) likelySources(ctx context.Context, i int) candidate {
+	r := l.recipes[i]
+	s := search{recipe: r, likely: r.firstChoices()}
+	for _, p := range r.Parameters {
+		if p.Cursor && p.Distance == "" && !r.span(p).both { // any page may be requested, and the first has the most rows behind it
+			s.likely.picks[p.Number-1] = wholeRange
+		}
+	}
+
+	if len(r.guessed)+len(r.stored) > 0 {
+		s.searchOptions = searchOptions{conn: l.watch.PgConn(), types: l.types[i], random: rand.New(rand.NewPCG(l.o.Seed, 1))}
+		s.try(ctx, s.likely, draw(l.o.Seed))
+		s.repair(ctx)
+	}
+	return s.likely
+}
+
+// withPicks returns a copy whose picks can be changed.
+func (c candidate) withPicks() candidate {
+	c.picks = slices.Clone(c.picks)
+	return c
+}
+
+func (c candidate) withState(p statement.Parameter, state *string) candidate {
+	switch {
+	case state == nil:
+		return c
+	case p.List:
+		return c.with(p.Number-1, quote.Array([]string{*state}))
+	}
+	return c.with(p.Number-1, *state)
+}
+
+// rarestState returns the least frequent value of a column, or nil. The sample may lack it.
+func (t *table) rarestState(ctx context.Context, conn *pgconn.PgConn, c *column) *string {
+	counts := map[string]int{}
+	if c.category == "B" {
+		counts = map[string]int{"t": 0, "f": 0}
+	}
+	for _, state := range t.states(ctx, conn, c) {
+		counts[state] = 0
+	}
+	for _, row := range query(ctx, conn, "SELECT "+quote.Ident(c.name)+" FROM "+t.from()) {
+		if row[0] != nil {
+			counts[string(row[0])]++
+		}
+	}
+
+	if len(counts) == 0 {
+		return nil
+	}
+	return new(slices.MinFunc(slices.Sorted(maps.Keys(counts)), func(a, b string) int { return counts[a] - counts[b] }))
+}
+
+// indexedState returns the first value for which a column has a partial index, or nil.
+func (t *table) indexedState(c *column) *string {
+	for _, x := range t.indexes {
+		if constants := predicateConstants(x.Predicate, c.name); len(constants) > 0 {
+			return &constants[0]
+		}
+	}
+	return nil
+}
+
+// rankKeys returns the draws of some keys with a median number of rows, and of the key with the most rows. A sample
+// has each key as often as it has rows, in the largest of the joined tables.
+func (r *recipe) rankKeys(keys []statement.Parameter) (ordinary []draw, busiest draw) {
+	type frequency struct {
+		first draw
+		count int
+	}
+	byKey := map[string]*frequency{}
+	for n := range keyDraws {
+		d := draw(0).next(n)
+		var key []byte
+		for _, p := range keys {
+			sources := r.choices[p.Number-1]
+			value := sources[0]
+			if p.List {
+				value = sources[min(singleElement, len(sources)-1)]
+			}
+			key = append(append(key, value(d)...), 0)
+		}
+		if byKey[string(key)] == nil {
+			byKey[string(key)] = &frequency{first: d}
+		}
+		byKey[string(key)].count++
+	}
+
+	ranked := slices.SortedFunc(maps.Values(byKey), func(a, b *frequency) int {
+		return cmp.Or(a.count-b.count, cmp.Compare(a.first, b.first))
+	})
+	for _, f := range ranked[:(len(ranked)+1)/2] {
+		ordinary = append(ordinary, f.first)
+	}
+	return ordinary[max(0, len(ordinary)-ordinaryCalls):], ranked[len(ranked)-1].first
+}
