@@ -10,8 +10,8 @@ import (
 
 func checkGitHubAction(t *testing.T, r ciRunner) {
 	t.Helper()
-	r.checkVerdicts(t, func(arguments, command string) ciResult {
-		result, _ := r.runAction(t, map[string]string{"arguments": arguments, "command": command})
+	r.checkVerdicts(t, func(arguments, command, queries string) ciResult {
+		result, _ := r.runAction(t, map[string]string{"arguments": arguments, "command": command, "queries": queries})
 		if got := workflowCommands(t, result.log); len(got) > 0 {
 			t.Errorf("workflow commands = %q, want none", got)
 		}

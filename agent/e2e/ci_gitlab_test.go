@@ -24,9 +24,10 @@ func checkGitLabTemplate(t *testing.T, r ciRunner) {
 		return r.shell(t, strings.Join(script, "\n"), variables...)
 	}
 
-	r.checkVerdicts(t, func(arguments, command string) (result ciResult) {
+	r.checkVerdicts(t, func(arguments, command, queries string) (result ciResult) {
 		job := jobs["foreshadow-test"]
-		result.status, result.log = run(job.Script, "RELEASE_TEST_ARGUMENTS="+arguments, "RELEASE_TEST_COMMAND="+command)
+		result.status, result.log = run(job.Script, "RELEASE_TEST_ARGUMENTS="+arguments, "RELEASE_TEST_COMMAND="+command,
+			"RELEASE_TEST_QUERIES="+queries)
 		if result.status == 0 || job.Artifacts.When == "always" {
 			result.summary = readOptional(t, filepath.Join(r.dir, job.Artifacts.Paths[0]))
 			result.junit = readOptional(t, filepath.Join(r.dir, job.Artifacts.Reports.JUnit))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -49,7 +50,7 @@ func (r ciRunner) shell(t *testing.T, script string, variables ...string) (statu
 }
 
 // checkVerdicts checks the status and the reports of a job for each verdict.
-func (r ciRunner) checkVerdicts(t *testing.T, runJob func(arguments, command string) ciResult) {
+func (r ciRunner) checkVerdicts(t *testing.T, runJob func(arguments, command, queries string) ciResult) {
 	t.Helper()
 	page := readOptional(t, "../../docs/ci.md")
 	arguments := strings.Join(regexp.MustCompile(`(?m)^ {12}--.*\n`).FindAllString(page, -1), "")
@@ -57,18 +58,27 @@ func (r ciRunner) checkVerdicts(t *testing.T, runJob func(arguments, command str
 	shown, _, _ = strings.Cut(strings.ReplaceAll(shown, "\n>", ""), "\n")
 
 	for _, c := range []struct {
-		migration, arguments, command string
-		status                        int
-		summary                       string
+		migration, arguments, command, queries string
+		status                                 int
+		summary                                string
 	}{
 		{migration: "ALTER TABLE orders ADD note text", arguments: arguments + ciLoadLines, summary: "**pass**"},
 		{migration: "ALTER TABLE orders DROP ntoe", arguments: arguments, status: 1, summary: "**fail**" + shown + "\n"},
 		{migration: markupMigration, arguments: arguments, status: 1,
 			summary: `.sql:2: syntax error at or near "'\$(echo a) \<b\> ::error::b status=0`},
+		{queries: strings.Repeat("-- beyond the usual limit of a statement\n", 60_000) + "SELECT 1 FROM orders WHERE note = $1", status: 1,
+			summary: "\n**fail**: `SELECT $2 FROM orders WHERE note = $1`\n\n- it is rejected: column \"note\" does not exist"},
 		{command: `test -n "$DATABASE_URL"; printf ::error::a`, status: 2, summary: "never connected"},
 	} {
 		r.write(t, "0002_next.up.sql", c.migration)
-		got := runJob(c.arguments, c.command)
+		var queryFile string
+		if c.queries != "" {
+			queryFile = filepath.Join(t.TempDir(), "new queries.sql")
+			if err := os.WriteFile(queryFile, []byte(c.queries), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		got := runJob(c.arguments, c.command, queryFile)
 		if got.status != c.status || !strings.Contains(got.summary, c.summary) {
 			t.Errorf("job = %+v, want status %d and a summary with %q", got, c.status, c.summary)
 		}
@@ -84,7 +94,7 @@ func (r ciRunner) checkVerdicts(t *testing.T, runJob func(arguments, command str
 		}
 	}
 
-	if got := runJob("--unknown", ""); got.status != 2 || !strings.Contains(got.summary, "did not run") || got.junit != "" {
+	if got := runJob("--unknown", "", ""); got.status != 2 || !strings.Contains(got.summary, "did not run") || got.junit != "" {
 		t.Errorf("job with an unknown flag = %+v, want status 2 and no earlier report", got)
 	}
 }

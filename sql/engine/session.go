@@ -6,8 +6,10 @@ import (
 	"maps"
 	"slices"
 
+	"foreshadow/sql/ast"
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/parse"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/session"
@@ -115,7 +117,7 @@ const (
 )
 
 func tooLong(sql string) error {
-	if len(sql) > maxText {
+	if len(sql) > maxText && len(sql)-queryFileLength(sql) > maxText {
 		return sqlerr.New(sqlerr.StatementTooComplex, "the statement is longer than %d bytes", maxText)
 	}
 	if len(sql) <= maxWeight {
@@ -130,6 +132,29 @@ func tooLong(sql string) error {
 			"the statement has more than %d constants and parameters", maxListed)
 	}
 	return nil
+}
+
+// queryFileLength returns the length of a test's parameter queries, whose statements have their own limits.
+func queryFileLength(sql string) int {
+	if weight, listed := parse.Weight(sql); weight > maxWeight || listed > maxListed {
+		return 0
+	}
+
+	var params ast.Params
+	parsed, _ := parse.Statement(sql) // it remains too long after an error
+	switch st := parsed.(type) {
+	case ast.StartTest:
+		params = st.Params
+	case ast.TestRelease:
+		if !ast.IsGoverned(st) {
+			params = st.Params
+		}
+	default:
+	}
+	if text, isGiven := params.Map()["queries"]; isGiven {
+		return len(quote.Literal(text))
+	}
+	return 0
 }
 
 // Parse splits a query string and checks its syntax, unless it matches a cached statement.

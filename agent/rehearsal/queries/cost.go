@@ -17,7 +17,7 @@ const (
 	largeTableRows = 10_000
 	rowsPerBuffer  = 10 // reading this many rows counts as one buffer
 
-	workPerSecond = 5_000 // a statement without a rate is taken to run once a second
+	workPerSecond = 2_500 // a statement without a rate is taken to run once a second
 	minWorkLimit  = 500
 
 	excessRows    = 50 // per row of the result

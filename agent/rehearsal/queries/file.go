@@ -7,7 +7,10 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-const maxStatements = 100_000
+const (
+	maxStatements     = 100_000
+	maxStatementBytes = 1 << 20 // because parsing cannot be interrupted
+)
 
 // Comments that foreshadow record writes.
 const (
@@ -45,6 +48,10 @@ func ReadFile(text string) (File, error) {
 			file.readComment(strings.TrimSpace(comment), &s)
 		}
 
+		if len(s.SQL) > maxStatementBytes {
+			return File{}, sqlerr.New(sqlerr.ProgramLimitExceeded, "the query in line %d is longer than %d bytes", s.Line,
+				maxStatementBytes).WithHint("Remove it from the file, or shorten its list of values.")
+		}
 		if s.SQL != "" {
 			file.Statements = append(file.Statements, s)
 		}

@@ -74,7 +74,7 @@ func TestNewStatementsGetVerdictCauseAndFix(t *testing.T) {
 		{"SELECT id FROM invoices WHERE account_id = 1 ORDER BY created_at DESC LIMIT 20", rehearsal.Fail,
 			"to sort them by created_at.*the busiest key reads 90000 rows.*ON public.invoices (account_id, created_at);"},
 		{"SELECT i.id FROM invoices i JOIN accounts a ON a.id = account_id WHERE a.email = 'a@test' ORDER BY reference LIMIT 5",
-			rehearsal.Fail, "an ordinary key reads 31 rows.*fix: "},
+			rehearsal.Fail, "no index helps.*an ordinary key reads 37 rows.*the busiest key reads 60035 rows"},
 		{"SELECT count(DISTINCT reference) FROM invoices", rehearsal.Fail, "reads all of invoices.*no index"},
 		{"DELETE FROM agents WHERE id = $1", rehearsal.Fail, "invoices_agent_id_fkey has no index.*ON public.invoices (agent_id);"},
 		{"INSERT INTO visits (page) VALUES ($1)", rehearsal.Fail, "reads much of invoices in a trigger"},
