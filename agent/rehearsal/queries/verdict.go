@@ -70,7 +70,7 @@ func (r *run) judge(ctx context.Context, q newQuery, e, predecessor workload.Exa
 	if f.Verdict == rehearsal.Pass {
 		f.Dismissal = ""
 	}
-	if parent, err := statement.Parse(q.repeatedFor); err == nil {
+	if parent, err := statement.Parse(q.repeatedFor); err == nil && len(parsed.Relations) > 0 {
 		f.Notes = append(f.Notes, "it is repeated for each row of "+rehearsal.OneLine(parent.Text)+"; consider one query for all")
 	}
 	return f, nil
