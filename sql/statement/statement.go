@@ -120,7 +120,7 @@ type Statement struct {
 	Aggregate         bool        // always returns one row of aggregates
 	// SessionLock is set if the statement takes or releases a session-level advisory lock.
 	SessionLock bool
-	// Unconditional is set for an UPDATE or DELETE without WHERE.
+	// Unconditional is set for an UPDATE or DELETE whose condition, if any, is the same for all rows, as in 1 = 1.
 	Unconditional bool
 	// Created is the name of the table or view that a utility statement creates.
 	Created string
@@ -191,7 +191,7 @@ func (r *reader) read(node *pg.Node) (Statement, error) {
 		return r.out, nil
 	}
 	if update, deletion := node.GetUpdateStmt(), node.GetDeleteStmt(); update != nil || deletion != nil {
-		r.out.Unconditional = update.GetWhereClause() == nil && deletion.GetWhereClause() == nil
+		r.out.Unconditional = isConstant(cmp.Or(update.GetWhereClause(), deletion.GetWhereClause()))
 	}
 	r.out.original = r.sql.text
 	r.query(node, nil, nil)
@@ -213,6 +213,14 @@ func (r *reader) read(node *pg.Node) (Statement, error) {
 		return Statement{}, fmt.Errorf("make statement runnable: %w", redactError(err))
 	}
 	return r.out, nil
+}
+
+func isConstant(condition *pg.Node) bool {
+	if condition == nil {
+		return true
+	}
+	refs, free := columns(condition)
+	return len(refs) == 0 && free
 }
 
 // kind classifies a statement. An empty command means that it is the first word of the text.
@@ -248,7 +256,7 @@ func truncated(text string, err error) bool {
 		return strings.HasSuffix(e.Message, "at end of input") || strings.HasPrefix(e.Message, "unterminated ")
 	}
 	const smallest = 1024 // default of track_activity_query_size, including the terminator
-	return len(text) >= smallest-1 && bits.OnesCount(uint(len(text)+1)) == 1
+	return len(text) >= smallest-1 && bits.OnesCount(uint(len(text)+1)) == 1 && !strings.HasSuffix(text, ";")
 }
 
 // redactError removes the quoted text, which may be a constant, from a parser error.

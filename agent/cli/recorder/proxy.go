@@ -129,6 +129,7 @@ func (p *proxy) forward(ctx context.Context, client net.Conn) {
 	requests.Wait()
 
 	s.loops.finish()
+	s.transaction.finish()
 	if s.loggedIn {
 		p.sawLogin.Store(true)
 	}

@@ -103,6 +103,15 @@ func TestProxyRecordsCompletedStatements(t *testing.T) {
 				pipeline.Sync()
 				pipeline.Close()
 			}},
+		{name: "migrations", want: "\nTABLE m;\n\nTABLE t;\n", client: func(conn *pgconn.PgConn) {
+			for _, script := range []string{
+				"BEGIN; CREATE TABLE m (a int); CREATE TABLE alembic_version (); DELETE FROM m; TABLE t; COMMIT",
+				"BEGIN; UPDATE m SET a = a; INSERT INTO alembic_version DEFAULT VALUES; COMMIT",
+				"BEGIN; ALTER TABLE m ADD b int; TABLE m; ROLLBACK", "TABLE t",
+			} {
+				conn.Exec(ctx, script).Close()
+			}
+		}},
 		{name: "script", want: "\n-- foreshadow: types integer\nSELECT id FROM t WHERE id = $1;\n\nTABLE t;\n",
 			client: func(conn *pgconn.PgConn) {
 				conn.Exec(ctx, "PREPARE p (int) AS SELECT id FROM t WHERE id = $1;; EXECUTE p(1); TABLE missing; TABLE pg_am").Close()

@@ -91,7 +91,7 @@ func TestSuitesAreRecordedThroughTheProxy(t *testing.T) {
 
 	for _, s := range []suite{
 		{name: "TLS and SCRAM", variables: inVariable, script: `psql "$DATABASE_URL" -c 'BEGIN; TABLE pg_am'`,
-			file: "TABLE pg_am;", message: "distinct statements: 1; left out, such as DDL and COMMIT: 1"},
+			file: "TABLE pg_am;", message: "distinct statements: 1; left out, such as migrations and COMMIT: 1"},
 		{name: "argument", dsn: url, script: `psql -c 'TABLE pg_am' && psql ` + url + ` -c 'VALUES (1 = 1)'`,
 			file: "TABLE pg_am;\n\nVALUES (1 = 1);"},
 		{name: "workers", dsn: socket, file: "SELECT current_database() = $1;", script: `for d in test_1 test_2; do

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"unicode/utf8"
 
 	"foreshadow/sql/sqlerr"
@@ -37,7 +38,9 @@ type recording struct {
 // An entry is a distinct statement.
 type entry struct {
 	*template
-	isSelect bool
+	isSelect, writesHistory bool
+
+	inMigration, inApplication atomic.Bool // where it has run
 }
 
 func newRecording() *recording {
@@ -65,7 +68,7 @@ func (r *recording) add(text string, tokens tokenList, oids []uint32) *entry {
 	}
 
 	normalized.text = key[:len(normalized.text)] // stores the text once
-	r.entries[key] = &entry{template: normalized, isSelect: isSelect(query)}
+	r.entries[key] = &entry{template: normalized, isSelect: isSelect(query), writesHistory: writesHistory(query)}
 	return r.entries[key]
 }
 
@@ -121,6 +124,10 @@ func (r *recording) checkLimits() error {
 var lineBreaks = strings.NewReplacer("\n", " ", "\r", " ")
 
 func (r *recording) write(file io.Writer) error {
+	all := len(r.entries)
+	maps.DeleteFunc(r.entries, func(_ string, e *entry) bool { return e.inMigration.Load() && !e.inApplication.Load() })
+	r.others += all - len(r.entries)
+
 	type block struct{ sql, types, parent string }
 	blocks := map[*entry]*block{}
 	for _, e := range r.entries {
@@ -128,7 +135,8 @@ func (r *recording) write(file io.Writer) error {
 		blocks[e] = &block{sql: sql, types: strings.Join(types, ", ")}
 	}
 	for pair := range r.loops {
-		if parent, child := blocks[pair[0]], blocks[pair[1]]; child.parent == "" || parent.sql < child.parent {
+		parent, child := blocks[pair[0]], blocks[pair[1]]
+		if parent != nil && child != nil && (child.parent == "" || parent.sql < child.parent) {
 			child.parent = parent.sql
 		}
 	}
@@ -155,7 +163,7 @@ func (r *recording) write(file io.Writer) error {
 }
 
 func (r *recording) summarize(out io.Writer, file string) {
-	fmt.Fprintf(out, "foreshadow: wrote %s; distinct statements: %d; left out, such as DDL and COMMIT: %d\n",
+	fmt.Fprintf(out, "foreshadow: wrote %s; distinct statements: %d; left out, such as migrations and COMMIT: %d\n",
 		file, len(r.entries), r.others)
 	if r.tooLong > 0 {
 		fmt.Fprintf(out, "foreshadow: warning: statements left out because they exceed %d MB: %d\n",

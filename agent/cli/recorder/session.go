@@ -9,9 +9,10 @@ import (
 // A session follows one connection, and records each statement when the server has completed it. Only the goroutine
 // that reads the responses may use it, except for the queue.
 type session struct {
-	recorded *recording
-	requests requestQueue
-	loops    loopDetector
+	recorded    *recording
+	requests    requestQueue
+	loops       loopDetector
+	transaction transaction
 
 	prepared map[string]*source // by name
 	portals  map[string]*source // until their first execution
@@ -33,7 +34,7 @@ type source struct {
 }
 
 func newSession(recorded *recording) *session {
-	return &session{recorded: recorded, loops: loopDetector{recorded: recorded},
+	return &session{recorded: recorded, loops: loopDetector{recorded: recorded}, transaction: transaction{entries: map[*entry]bool{}},
 		prepared: map[string]*source{}, portals: map[string]*source{}}
 }
 
@@ -141,6 +142,7 @@ func (s *session) becomeReady(isOutsideTransaction bool) {
 	}
 	if isOutsideTransaction {
 		clear(s.portals)
+		s.transaction.finish()
 	}
 
 	s.loggedIn = true
@@ -162,8 +164,10 @@ func (s *session) execute(completed *source) {
 			return
 		}
 		completed.entry = s.recorded.add(completed.text, tokens, completed.oids)
+		s.transaction.observe(tokens)
 	}
 	if completed.entry != nil {
+		s.transaction.add(completed.entry)
 		s.loops.observe(completed.entry, s.rows)
 	}
 }

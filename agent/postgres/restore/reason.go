@@ -25,7 +25,8 @@ func Reason(e *pgconn.PgError) string {
 	if !ours && (slices.Contains(raised, e.Routine) || strings.HasPrefix(e.Code, "P0") || strings.HasPrefix(e.Code, "38")) {
 		return "a function raised an exception"
 	}
-	if strings.HasPrefix(e.Code, "22") {
+	isAboutValue := e.Code == sqlerr.SyntaxError && e.Position == 0 && e.InternalPosition == 0 // as from to_tsquery
+	if strings.HasPrefix(e.Code, "22") || isAboutValue {
 		return quotation.ReplaceAllString(e.Message, `"..."`)
 	}
 	return e.Message

@@ -1,6 +1,7 @@
 package queries
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -88,11 +89,12 @@ func (c *cost) exceeds(r reads, limit int64) bool {
 	return r.work() > limit && (r.rows > excessRows*rows || r.buffers > excessBuffers*rows) && !c.isJoinChoice
 }
 
-// costliestTable returns the large table with the most work. The call must be excessive.
-func (c *cost) costliestTable() *table {
-	large := slices.DeleteFunc(slices.Collect(maps.Keys(c.reads)), func(t *table) bool { return !t.isLarge() })
-	slices.SortFunc(large, func(a, b *table) int { return int(a.OID) - int(b.OID) })
-	return slices.MaxFunc(large, func(a, b *table) int { return int(c.reads[a].work() - c.reads[b].work()) })
+// largeTables returns the large tables that the call has read, those with the most work first.
+func (c *cost) largeTables() []*table {
+	tables := slices.SortedFunc(maps.Keys(c.reads), func(a, b *table) int {
+		return cmp.Or(cmp.Compare(c.reads[b].work(), c.reads[a].work()), cmp.Compare(a.OID, b.OID))
+	})
+	return slices.DeleteFunc(tables, func(t *table) bool { return !t.isLarge() })
 }
 
 // report returns nil for a call that was not made.
@@ -113,16 +115,12 @@ type keyCosts struct{ ordinary, busiest *cost }
 
 // worst prefers an excessive call to one that does more work for more rows.
 func (k keyCosts) worst(limit int64) *cost {
-	if k.busiest == nil {
+	switch {
+	case k.busiest == nil:
 		return k.ordinary
-	}
-	if k.busiest.isExcessive(limit) != k.ordinary.isExcessive(limit) {
-		if k.busiest.isExcessive(limit) {
-			return k.busiest
-		}
+	case k.ordinary.isExcessive(limit) && !k.busiest.isExcessive(limit):
 		return k.ordinary
-	}
-	if k.busiest.work() > k.ordinary.work() {
+	case k.busiest.isExcessive(limit) && !k.ordinary.isExcessive(limit), k.busiest.work() > k.ordinary.work():
 		return k.busiest
 	}
 	return k.ordinary

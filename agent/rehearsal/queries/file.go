@@ -42,7 +42,7 @@ func ReadFile(text string) (File, error) {
 	line := 1
 	for comments, sql := range lexer.Statements(plain) {
 		line += strings.Count(comments, "\n")
-		s := Statement{SQL: strings.TrimRight(sql, "; \t\r\n"), Line: line}
+		s := Statement{SQL: strings.TrimSpace(sql), Line: line}
 		line += strings.Count(sql, "\n")
 		for comment := range strings.Lines(comments) {
 			file.readComment(strings.TrimSpace(comment), &s)
@@ -52,7 +52,7 @@ func ReadFile(text string) (File, error) {
 			return File{}, sqlerr.New(sqlerr.ProgramLimitExceeded, "the query in line %d is longer than %d bytes", s.Line,
 				maxStatementBytes).WithHint("Remove it from the file, or shorten its list of values.")
 		}
-		if s.SQL != "" {
+		if s.SQL != "" && s.SQL != ";" {
 			file.Statements = append(file.Statements, s)
 		}
 		if len(file.Statements) > maxStatements {

@@ -30,7 +30,7 @@ type builtIndex struct {
 
 // describeCause continues a sentence about an excessive call.
 func (r *run) describeCause(c *cost) string {
-	t := c.costliestTable()
+	t := c.largeTables()[0]
 	scans := r.proposer.ConditionsOn(c.plan, t.OID)
 	if keys := c.unindexedKeysOf(t); len(scans) == 0 && len(keys) > 0 {
 		return fmt.Sprintf("scans %s for each changed row, because foreign key %s has no index", t.Name, keys[0].Name)
@@ -104,7 +104,7 @@ func (r *run) advise(ctx context.Context) error {
 // noteGrowth assumes that the work is proportional to the rows of the costliest table.
 func (f *Finding) noteGrowth(today map[string]float64) {
 	c := f.excessive.worst(f.limit)
-	t := c.costliestTable()
+	t := c.largeTables()[0]
 	var rows float64
 	for _, part := range t.Parts {
 		rows += today[part]
@@ -172,14 +172,7 @@ func (c *cost) uses(prefix string) bool {
 
 // propose returns the indexes for the costliest table of a call, and then for its other large tables.
 func (r *run) propose(c *cost) (proposals []advise.Proposal) {
-	tables := slices.SortedFunc(maps.Keys(c.reads), func(a, b *table) int {
-		if difference := c.reads[b].work() - c.reads[a].work(); difference != 0 {
-			return int(difference)
-		}
-		return int(a.OID) - int(b.OID)
-	})
-
-	for _, t := range slices.DeleteFunc(tables, func(t *table) bool { return !t.isLarge() }) {
+	for _, t := range c.largeTables() {
 		for _, key := range c.unindexedKeysOf(t) {
 			proposals = append(proposals, r.proposer.ForColumns(t.OID, key.Columns)...)
 		}

@@ -49,6 +49,15 @@ func (r *run) measureVariant(ctx context.Context, v workload.Variant, limit int6
 		}
 	}
 
+	if v.Absent != "" && !costs.ordinary.isExcessive(limit) {
+		c, err := r.measure(ctx, v.Absent, limit)
+		if err != nil {
+			return costs, err
+		}
+		if c.isExcessive(limit) {
+			costs.ordinary = c
+		}
+	}
 	if v.Busiest != "" {
 		costs.busiest, err = r.measure(ctx, v.Busiest, limit)
 	}

@@ -103,7 +103,7 @@ func (r *run) judgeAll(ctx context.Context, selected []newQuery) error {
 	var findings []Finding
 	omitted := map[string]bool{}
 	done := 0
-	for batch := range slices.Chunk(selected, batchSize) {
+	for _, batch := range batches(selected) {
 		examples, predecessors, err := r.readExamples(ctx, batch)
 		if err != nil {
 			return err
@@ -126,7 +126,7 @@ func (r *run) judgeAll(ctx context.Context, selected []newQuery) error {
 
 	severity := []string{rehearsal.Fail, rehearsal.Unknown, rehearsal.Pass}
 	slices.SortStableFunc(findings, func(a, b Finding) int {
-		return cmp.Compare(slices.Index(severity, a.Verdict), slices.Index(severity, b.Verdict))
+		return cmp.Or(slices.Index(severity, a.Verdict)-slices.Index(severity, b.Verdict), a.Line-b.Line)
 	})
 	isReported := map[string]bool{}
 	for _, f := range findings {
@@ -136,6 +136,19 @@ func (r *run) judgeAll(ctx context.Context, selected []newQuery) error {
 		}
 	}
 	return nil
+}
+
+// batches puts the reads first, because a write that is rolled back still makes index-only scans visit the table.
+func batches(selected []newQuery) [][]newQuery {
+	var reads, writes []newQuery
+	for _, q := range selected {
+		if q.writes {
+			writes = append(writes, q)
+		} else {
+			reads = append(reads, q)
+		}
+	}
+	return slices.AppendSeq(slices.Collect(slices.Chunk(reads, batchSize)), slices.Chunk(writes, batchSize))
 }
 
 // readExamples returns the calls of some statements, and those of their predecessors by the same index. Both come from

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/rehearsal/load"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/sql/pgquery"
@@ -21,7 +22,7 @@ const (
 	InProduction Omission = "that production runs already"
 	NotQueries   Omission = "for DDL, transactions and sessions"
 	AboutSchema  Omission = "on catalogs and the tables of migration tools"
-	CleanUp      Omission = "that update or delete all rows"
+	CleanUp      Omission = "that change all rows or reset a sequence"
 	TestTables   Omission = "on tables that exist only in tests"
 )
 
@@ -33,6 +34,7 @@ const maxForms = 4
 type newQuery struct {
 	Statement
 	fingerprint string
+	writes      bool
 	predecessor string // the text of production's statement that it replaces, or empty
 }
 
@@ -94,7 +96,7 @@ func (r *run) omissionOf(sql string) Omission {
 		return NotQueries
 	case load.IsAboutSchema(s):
 		return AboutSchema
-	case s.Unconditional:
+	case s.Unconditional, difference.NamesIn(sql)["setval"]:
 		return CleanUp
 	}
 	return ""
@@ -106,40 +108,16 @@ func findPredecessors(selected []newQuery, production []string) {
 	}
 	bySearch := map[string]string{}
 	for _, text := range production {
-		bySearch[searchOf(text)] = text
+		s, _ := statement.Parse(text) // an invalid statement has no search
+		bySearch[s.Search()] = text
 	}
 	delete(bySearch, "")
 
 	for i, q := range selected {
-		selected[i].predecessor = bySearch[searchOf(q.SQL)]
+		s, _ := statement.Parse(q.SQL)
+		selected[i].predecessor = bySearch[s.Search()]
+		selected[i].writes = s.Kind == statement.Write
 	}
-}
-
-// searchOf describes which rows a statement asks for: its command, its tables and the conditions on their columns.
-// Statements with the same description differ only in their form. It returns "" for an invalid statement.
-func searchOf(sql string) string {
-	s, err := statement.Parse(sql)
-	if err == nil {
-		s, err = statement.Parse(s.Text) // has parameters for all constants, like production's texts
-	}
-	if err != nil || len(s.Relations) == 0 {
-		return ""
-	}
-
-	var parts []string
-	for _, relation := range s.Relations {
-		parts = append(parts, "table "+relation.Name)
-	}
-	for _, p := range s.Parameters {
-		switch p.Place {
-		case statement.Equal, statement.In:
-			parts = append(parts, fmt.Sprintf("%s equal %t", p.Column, p.Negated))
-		case statement.Range, statement.Pattern, statement.Limit:
-			parts = append(parts, fmt.Sprintf("%s %d %s", p.Column, p.Place, p.Operator))
-		}
-	}
-	slices.Sort(parts)
-	return fmt.Sprintf("%s %t %q", s.Command, s.Aggregate, slices.Compact(parts))
 }
 
 // runnable returns a statement for workload.Examples, with the types that its driver declares. Drivers choose an

@@ -28,9 +28,6 @@ const (
 	notNullViolation = "23502"
 )
 
-// typeErrors are the SQLSTATEs that the replay's own parameter types can cause.
-var typeErrors = []string{"42P18", "42P08", "42725", "42804", "42846"}
-
 // A finding is dismissed by its kind, so that an accepted scan still fails once its column is missing, and is still
 // tested as load once production runs it.
 func workID(text string) string  { return dismiss.ID("work of " + text) }
@@ -115,7 +112,7 @@ func (r *run) judgeRejection(ctx context.Context, f *Finding, q newQuery, e work
 		f.Action = "Correct the statement."
 	case rejected.Code == sqlerr.InsufficientPrivilege:
 		f.object(rehearsal.Unknown, "was not run: "+restore.Refusal(rejected), "Test with a login that has this privilege.")
-	case slices.Contains(typeErrors, rejected.Code) && strings.Contains(q.SQL, "$"):
+	case workload.IsTypeError(rejected.Code) && rejected.Code != sqlerr.UndefinedFunction && strings.Contains(q.SQL, "$"):
 		f.object(rehearsal.Unknown, "was not run: "+restore.Refusal(rejected), "Give its parameters casts in the file.")
 	}
 }
@@ -136,6 +133,8 @@ func (r *run) judgeCalls(ctx context.Context, f *Finding, q newQuery, parsed sta
 	switch {
 	case excessive < 0 && !costs.ordinary.isComplete():
 		r.judgeFailedCall(f, q, parsed, costs.ordinary, e)
+	case excessive < 0 && costs.busiest != nil && costs.busiest.timedOut:
+		r.judgeFailedCall(f, q, parsed, costs.busiest, e)
 	case excessive < 0:
 		r.judgeCheapCall(f, worst, e)
 	case slices.ContainsFunc(variants, isCheap):
@@ -146,7 +145,10 @@ func (r *run) judgeCalls(ctx context.Context, f *Finding, q newQuery, parsed sta
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(old, func(k keyCosts) bool { return worst.work() <= worseBy*k.worst(f.limit).work() }) {
+		isNoWorse := slices.ContainsFunc(old, func(k keyCosts) bool { return worst.work() <= worseBy*k.worst(f.limit).work() })
+		lostColumn := predecessor.Skipped != nil && predecessor.Skipped.Rejected != nil &&
+			predecessor.Skipped.Rejected.Code == sqlerr.UndefinedColumn
+		if isNoWorse || lostColumn { // the predecessor had the same search
 			f.Notes = append(f.Notes, "it "+r.describeCause(worst)+", but is no worse than the statement that it replaces")
 			return nil
 		}
@@ -187,7 +189,7 @@ func (f *Finding) recordCalls(costs keyCosts) {
 	delete(f.Names, "")
 }
 
-// judgeFailedCall decides on a statement of which no ordinary call has completed. The values are guesses, so most errors
+// judgeFailedCall decides on a statement whose calls have not completed. The values are guesses, so most errors
 // prove nothing.
 func (r *run) judgeFailedCall(f *Finding, q newQuery, parsed statement.Statement, c *cost, e workload.Example) {
 	if c.timedOut {
@@ -202,7 +204,7 @@ func (r *run) judgeFailedCall(f *Finding, q newQuery, parsed statement.Statement
 
 	refusal := restore.Refusal(c.err)
 	mayOmitColumn := c.err.Code == notNullViolation && !slices.ContainsFunc(parsed.References, func(ref statement.Reference) bool {
-		return ref.Column == c.err.ColumnName || ref.Column == ""
+		return ref.Assigned && (ref.Column == c.err.ColumnName || ref.Column == "")
 	})
 	scansLargeTable := slices.ContainsFunc(c.plan.Nodes(), func(n statement.Plan) bool {
 		return n.Type == "Seq Scan" && r.isLarge(n.Schema+"."+n.Relation)
@@ -210,12 +212,13 @@ func (r *run) judgeFailedCall(f *Finding, q newQuery, parsed statement.Statement
 	namesLargeTable := slices.ContainsFunc(e.Tables, func(t workload.NamedTable) bool {
 		return r.tables[t.OID] != nil && r.tables[t.OID].isLarge()
 	})
+	isBrokenCode := strings.HasPrefix(c.err.Code, "42") && c.err.Where != "" // of a trigger or a function
 	isInsertOfValues := parsed.Command == "INSERT" && len(parsed.Relations) == 1
 
 	switch {
 	case c.err.Code == sqlerr.InsufficientPrivilege:
 		f.object(rehearsal.Unknown, "was not run: "+refusal, "Test with a login that has this privilege.")
-	case q.Line == 0, strings.HasPrefix(c.err.Code, "42"), mayOmitColumn: // class 42 comes from a trigger or a function
+	case q.Line == 0, isBrokenCode, mayOmitColumn:
 		f.object(rehearsal.Fail, "fails: "+refusal, actionMigrate)
 	case scansLargeTable, c.plan.Type == "" && namesLargeTable && !isInsertOfValues:
 		f.object(rehearsal.Unknown, "fails with the values that were chosen: "+refusal, actionAddValue)
@@ -250,6 +253,7 @@ func (r *run) judgeCheapCall(f *Finding, c *cost, e workload.Example) {
 	searches := c.plan.Operation != "Insert" || len(e.Tables) > 1
 	if len(lacking) > 0 && searches {
 		f.object(rehearsal.Unknown, "may read too much on complete tables: "+lacking.String(), lacking[0].Remedy())
+		f.Dismissal = workID(f.Text)
 		return
 	}
 

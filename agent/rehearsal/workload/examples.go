@@ -3,9 +3,11 @@ package workload
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -46,10 +48,11 @@ type NamedTable struct {
 type Variant struct {
 	Ordinary []string
 	Busiest  string // with the key that has the most rows; empty if the statement searches for no key
+	Absent   string // with a key that has no rows, for which no LIMIT ends a scan; may be empty
 }
 
 // Examples returns an Example for each statement, which must have IsNew set. Nothing is known about the rows per call, so
-// there is no calibration, and the calls do not depend on the host's speed.
+// there is no calibration.
 func Examples(ctx context.Context, o Options) ([]Example, error) {
 	o.Calibration = &Calibration{Limit: 4 * time.Second, pools: map[int]pool{}}
 	for i := range o.Statements {
@@ -99,12 +102,16 @@ func (r *recipe) keepsConstant(ctx context.Context, conn *pgconn.PgConn, p state
 
 // holdsStates reports whether a column has few values, and is no key.
 func (t *table) holdsStates(ctx context.Context, conn *pgconn.PgConn, c *column) bool {
+	return !c.isKey() && !c.isInstant() && t.hasFewValues(ctx, conn, c)
+}
+
+func (t *table) hasFewValues(ctx context.Context, conn *pgconn.PgConn, c *column) bool {
 	if c.hasFewValues == nil {
 		sql := "SELECT DISTINCT " + quote.Ident(c.name) + " FROM (SELECT * FROM " + t.from() + ") s LIMIT 100"
 		found := query(ctx, conn, sql)
 		c.hasFewValues = new(len(found) > 0 && len(found) <= maxStates)
 	}
-	return *c.hasFewValues && !c.isKey() && !c.isInstant()
+	return *c.hasFewValues
 }
 
 func (l *load) variants(ctx context.Context, i int) (variants []Variant) {
@@ -125,8 +132,8 @@ func (l *load) variants(ctx context.Context, i int) (variants []Variant) {
 			infix.picks[p.Number-1] = infixPattern
 		case p.Place != statement.Equal && p.Place != statement.In:
 		case p.Expression == "" && m.table.holdsStates(ctx, conn, c):
-			rare = rare.withState(p, m.table.rarestState(ctx, conn, c))
-			indexed = indexed.withState(p, m.table.indexedState(c))
+			rare = rare.withValue(p, m.table.rarestState(ctx, conn, c))
+			indexed = indexed.withValue(p, m.table.indexedState(c))
 		case p.Element == 0:
 			keys = append(keys, p)
 		}
@@ -146,9 +153,27 @@ func (l *load) variants(ctx context.Context, i int) (variants []Variant) {
 		if len(keys) > 0 {
 			v.Busiest = l.bind(i, r.fill(sources, busiest))
 		}
+		if absent, ok := r.withAbsentKey(ctx, conn, sources, keys); ok {
+			v.Absent = l.bind(i, r.fill(absent, busiest))
+		}
 		variants = append(variants, v)
 	}
 	return variants
+}
+
+// absentValues holds a value that keys do not have, by type category. UUIDs are the usual keys of category U.
+var absentValues = map[string]string{"N": "-1", "S": "-", "U": "00000000-0000-0000-0000-000000000000"}
+
+// withAbsentKey replaces the first key of a query that has many values, because a new one can then appear at any time.
+func (r *recipe) withAbsentKey(ctx context.Context, conn *pgconn.PgConn, sources candidate,
+	keys []statement.Parameter) (candidate, bool) {
+	for _, p := range keys {
+		m, c := r.find(p)
+		if value, ok := absentValues[c.category]; ok && r.Kind == statement.Read && !m.table.hasFewValues(ctx, conn, c) {
+			return sources.withValue(p, &value), true
+		}
+	}
+	return sources, false
 }
 
 // likelySources returns the most likely sources with which a call succeeds.
@@ -175,14 +200,14 @@ func (c candidate) withPicks() candidate {
 	return c
 }
 
-func (c candidate) withState(p statement.Parameter, state *string) candidate {
+func (c candidate) withValue(p statement.Parameter, value *string) candidate {
 	switch {
-	case state == nil:
+	case value == nil:
 		return c
 	case p.List:
-		return c.with(p.Number-1, quote.Array([]string{*state}))
+		return c.with(p.Number-1, quote.Array([]string{*value}))
 	}
-	return c.with(p.Number-1, *state)
+	return c.with(p.Number-1, *value)
 }
 
 // rarestState returns the least frequent value of a column, or nil. The sample may lack it.
@@ -217,35 +242,40 @@ func (t *table) indexedState(c *column) *string {
 }
 
 // rankKeys returns the draws of some keys with a median number of rows, and of the key with the most rows. A sample
-// has each key as often as it has rows, in the largest of the joined tables.
+// has each value as often as it has rows, in the largest of the joined tables. Each column is counted alone, because
+// its combination with a unique one would hide the largest customer.
 func (r *recipe) rankKeys(keys []statement.Parameter) (ordinary []draw, busiest draw) {
-	type frequency struct {
-		first draw
-		count int
+	type combination struct {
+		draw   draw
+		values []string
+		weight float64
 	}
-	byKey := map[string]*frequency{}
+	combinations := map[string]*combination{}
+	counts := map[string]float64{} // by parameter and value
 	for n := range keyDraws {
-		d := draw(0).next(n)
-		var key []byte
+		c := &combination{draw: draw(0).next(n), weight: 1}
 		for _, p := range keys {
 			sources := r.choices[p.Number-1]
 			value := sources[0]
 			if p.List {
 				value = sources[min(singleElement, len(sources)-1)]
 			}
-			key = append(append(key, value(d)...), 0)
+			c.values = append(c.values, fmt.Sprintf("%d:%s", p.Number, value(c.draw)))
+			counts[c.values[len(c.values)-1]]++
 		}
-		if byKey[string(key)] == nil {
-			byKey[string(key)] = &frequency{first: d}
-		}
-		byKey[string(key)].count++
+		combinations[strings.Join(c.values, "\x00")] = c
 	}
 
-	ranked := slices.SortedFunc(maps.Values(byKey), func(a, b *frequency) int {
-		return cmp.Or(a.count-b.count, cmp.Compare(a.first, b.first))
-	})
-	for _, f := range ranked[:(len(ranked)+1)/2] {
-		ordinary = append(ordinary, f.first)
+	for _, c := range combinations {
+		for _, value := range c.values {
+			c.weight *= counts[value]
+		}
 	}
-	return ordinary[max(0, len(ordinary)-ordinaryCalls):], ranked[len(ranked)-1].first
+	ranked := slices.SortedFunc(maps.Values(combinations), func(a, b *combination) int {
+		return cmp.Or(cmp.Compare(a.weight, b.weight), cmp.Compare(a.draw, b.draw))
+	})
+	for _, c := range ranked[:(len(ranked)+1)/2] {
+		ordinary = append(ordinary, c.draw)
+	}
+	return ordinary[max(0, len(ordinary)-ordinaryCalls):], ranked[len(ranked)-1].draw
 }

@@ -33,6 +33,9 @@ var (
 		pgtype.Int4ArrayOID}
 )
 
+// IsTypeError reports whether a rejection may be due to the types that were chosen for the parameters.
+func IsTypeError(sqlState string) bool { return slices.Contains(typeErrors, sqlState) }
+
 // infer asks the server for the parameter types. Normalization has removed the types of constants, so the server may
 // reject the statement. infer then declares the types of the parameters' columns, and searches on from there.
 func (l *load) infer(ctx context.Context, conn *pgconn.PgConn, s statement.Statement) ([]uint32, error) {

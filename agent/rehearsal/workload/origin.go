@@ -139,10 +139,11 @@ func (r *recipe) origins() {
 func (o *origin) read(ctx context.Context, conn *pgconn.PgConn, timeout time.Duration) {
 	query(ctx, conn, fmt.Sprintf("SET statement_timeout = %d", timeout.Milliseconds()))
 	o.sample.rows = query(ctx, conn, o.query(" JOIN "))
-	query(ctx, conn, "RESET statement_timeout")
 	if len(o.sample.rows) == 0 {
+		query(ctx, conn, fmt.Sprintf("SET statement_timeout = %d", max(timeout, ProbeTimeout).Milliseconds()))
 		o.sample.rows = query(ctx, conn, o.query(" LEFT JOIN "))
 	}
+	query(ctx, conn, "RESET statement_timeout")
 }
 
 // query joins a uniform sample of the largest relation, assumed to be the referencing one, to the others.

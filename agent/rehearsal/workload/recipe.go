@@ -46,6 +46,9 @@ func (l *load) newRecipe(ctx context.Context, conn *pgconn.PgConn, s statement.S
 			sources = slices.Insert(sources, 0, state)
 		}
 		if value, ok := primary.Constants[p.Number]; ok && (len(sources) == 0 || r.keepsConstant(ctx, conn, p)) {
+			if p.List && !strings.HasPrefix(value, "{") { // IN with one element has become = ANY
+				value = quote.Array([]string{value})
+			}
 			sources = constants(value)
 		}
 		r.choices = append(r.choices, r.complete(p, typ, sources))
