@@ -1,5 +1,6 @@
--- The workload.Access of the tester's role $1 to role $2. A login is allowed if the tester owns everything on which
--- that role has privileges, and everything that could show it other rows because of its name.
+-- The workload.Access of the tester's role $1 to role $2. A login is allowed if the tester owns or can read everything
+-- on which that role has privileges, and owns everything that could show it other rows because of its name. GRANT ON ALL
+-- TABLES also covers the views and tables of extensions, which the tester does not own.
 WITH controlled AS (SELECT oid FROM pg_roles WHERE pg_has_role($1::name, oid, 'USAGE')),
 dependencies AS (
   SELECT * FROM pg_shdepend
@@ -26,8 +27,9 @@ SELECT CASE
        g.oid < 16384 OR EXISTS (
          SELECT FROM dependencies d
           WHERE refobjid = g.oid AND (classid, objid) NOT IN (TABLE owned)
-            AND NOT (classid = 'pg_namespace'::regclass AND deptype = 'a'
-                     AND has_schema_privilege($1, objid, 'USAGE'))))))
+            AND (deptype = 'a' AND CASE classid
+                   WHEN 'pg_namespace'::regclass THEN has_schema_privilege($1, objid, 'USAGE')
+                   WHEN 'pg_class'::regclass THEN has_table_privilege($1, objid, 'SELECT') END) IS NOT TRUE))))
     THEN 'denied'
   ELSE 'login' END
   FROM pg_roles r WHERE rolname = $2

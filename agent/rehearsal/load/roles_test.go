@@ -74,7 +74,7 @@ func TestStatementsRunUnderTheirRolesUnlessTheTesterWouldGainPrivileges(t *testi
 	}
 }
 
-func TestRowSecurityOfAnExtensionPreventsALogin(t *testing.T) {
+func TestExtensionPreventsALoginOnlyIfItHidesRowsFromTheTester(t *testing.T) {
 	t.Parallel()
 	l := newLoaded(t)
 	l.Run("next", "CREATE ROLE app LOGIN")
@@ -84,6 +84,8 @@ func TestRowSecurityOfAnExtensionPreventsALogin(t *testing.T) {
 		want workload.Access
 	}{
 		{"CREATE VIEW public.v AS SELECT; ALTER EXTENSION plpgsql ADD VIEW public.v", workload.ByLogin},
+		{"GRANT ALL ON public.v TO app", workload.Denied},
+		{"GRANT SELECT ON public.v TO PUBLIC", workload.ByLogin},
 		{"CREATE TABLE public.job (); ALTER EXTENSION plpgsql ADD TABLE public.job", workload.ByLogin},
 		{"ALTER TABLE public.job ENABLE ROW LEVEL SECURITY", workload.Denied},
 	} {
