@@ -98,6 +98,9 @@ func (r *Record) judgeStatement(c *Comparison) finding {
 		return finding{verdict: rehearsal.Fail, problem: "returns a different result" + after}
 	case c.worksMore(), lostIndex && len(r.differencesFor(c).Of(difference.Sample)) > 0: // it has the full plans
 		return c.describeWork(after)
+	case lostIndex && c.droppedIndexOfPlan() != "" && slices.ContainsFunc(c.After.Calls, exceedsMargin):
+		return finding{verdict: rehearsal.Unknown, problem: "scans its table" + after, advice: adviceIndex, suspect: true,
+			detail: "it used index " + c.droppedIndexOfPlan() + ", which may save more for the application's values"}
 	case c.After.RejectedTypes != nil && !r.UntypedParameters:
 		return finding{verdict: rehearsal.Unknown, problem: "fails" + after + " if its driver declares parameter types",
 			detail: Refusal(c.After.RejectedTypes), advice: adviceTypes, suspect: true}
@@ -271,9 +274,12 @@ func (c *Comparison) pairs() (pairs [][2]workload.Outcome) {
 	return pairs
 }
 
+func work(o workload.Outcome) int64 { return o.Buffers + o.RowsRead/rowsPerBuffer }
+
+func exceedsMargin(o workload.Outcome) bool { return work(o) > workMargin }
+
 // worksMore reports whether the calls read much more, either in total or in most of the calls.
 func (c *Comparison) worksMore() bool {
-	work := func(o workload.Outcome) int64 { return o.Buffers + o.RowsRead/rowsPerBuffer }
 	pairs := c.pairs()
 	var total int64
 	var exceeding int
@@ -320,6 +326,17 @@ func (c *Comparison) lostIndexes() []string {
 	}
 	slices.Sort(lost)
 	return lost
+}
+
+// droppedIndexOfPlan returns an index that the statement used before the change, and that no longer exists, or "".
+func (c *Comparison) droppedIndexOfPlan() string {
+	lost := c.lostIndexes()
+	for _, index := range indexesOfPlan(c.Before) {
+		if slices.Contains(lost, index) {
+			return index
+		}
+	}
+	return ""
 }
 
 func elapsedTime(o workload.Outcome) time.Duration { return o.Time }

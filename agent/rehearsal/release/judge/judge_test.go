@@ -323,6 +323,17 @@ func TestStatementsFailOnOtherColumnsOrMoreWork(t *testing.T) {
 	}
 	prepares := func(p Preparation) edit { return func(r *Record) { r.Preparation = p } }
 	scans := func(r *Record) { r.Compared[0].After.Plan = "Seq Scan" }
+	scansWithoutIndex := func(buffers int64) edit {
+		return all(scans, func(r *Record) {
+			c := r.Compared[0]
+			c.Before.Plan = "Index Scan using by_id on orders"
+			c.After.Locks = c.After.Locks[:1]
+			for i := range c.Before.Calls {
+				c.Before.Calls[i].Buffers = buffers
+				c.After.Calls[i].Buffers = buffers
+			}
+		})
+	}
 	readsMore := callsAfter(3, workload.Outcome{Rows: 1, Buffers: 231})
 	slow := workload.Outcome{Rows: 1, Time: time.Second}
 	readsCatalog := all(statementText("SELECT FROM pg_class"), func(r *Record) { r.Before[0].Locks = nil })
@@ -337,6 +348,8 @@ func TestStatementsFailOnOtherColumnsOrMoreWork(t *testing.T) {
 		{"most calls read more", readsMore, fail, "a call reads"},
 		{"one call reads far more", callsAfter(1, workload.Outcome{RowsRead: 10000}), fail, "a call reads"},
 		{"within the margin", callsAfter(4, workload.Outcome{Rows: 1, Buffers: 230}), pass, ""},
+		{"lost index with common values", scansWithoutIndex(800), unknown, "it used index by_id"},
+		{"lost index of a small table", scansWithoutIndex(200), pass, ""},
 		{"lost index", all(readsMore, func(r *Record) { r.Compared[0].After.Locks = nil }), fail, "without index by_id"},
 		{"worse plan", all(readsMore, scans), fail, adviceAnalyze},
 		{"scans a sample", all(scans, sampleOf("public.orders")), fail, "is slower"},
