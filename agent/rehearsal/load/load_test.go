@@ -167,12 +167,13 @@ func TestHeadroomIsDatedByTheForecast(t *testing.T) {
 	l := newLoaded(t)
 	r := l.runner()
 	p, err := Run(t.Context(), r, Request{Instance: "next", Duration: 10 * time.Second, Params: map[string]string{
-		"goal": "p95 < 30 s", "headroom": "on", "load": "x50", "statements": "0.1/s: SELECT 1", "only_statements": "on"}})
+		"goal": "p95 < 30 s", "headroom": "on", "load": "x400", "statements": "0.1/s: SELECT 1", "only_statements": "on"}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p.Verdict != rehearsal.Pass || p.Headroom != 64 || !p.P50.IsZero() || p.Statements[0].Phase != "50 x" {
-		t.Errorf("report = %+v, want pass with a headroom of 64 and no date", p)
+	if p.Verdict != rehearsal.Pass || p.Headroom != 512 || !strings.Contains(p.Reason, "may be higher") ||
+		!p.P50.IsZero() || p.Statements[0].Phase != "400 x" {
+		t.Errorf("report = %+v, want pass with a headroom of at least 512 and no date", p)
 	}
 
 	s, _ := r.Source("shop")

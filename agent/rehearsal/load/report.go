@@ -77,7 +77,8 @@ func (t *Trial) judgeHeadroom(h *workload.Headroom) {
 
 	switch {
 	case h.Broke == nil:
-		t.report.Reason = fmt.Sprintf("the goal %s was kept up to %.3g times the load", t.Options.goal, h.Factor)
+		t.report.Reason = fmt.Sprintf("the goal %s was kept up to %.3g times the load, where the search ends, so the headroom "+
+			"may be higher", t.Options.goal, h.Factor)
 	case h.Factor == 0:
 		t.report.Reason = fmt.Sprintf("even %.3g times the load is too much: %s", h.Broke.Factor, missed(h.Broke))
 	default:

@@ -50,7 +50,7 @@ const (
 	minCalls   = 20 // calls per statement and step needed for a meaningful percentile
 	quietCalls = 30 // calls per statement on a quiet server
 	minFactor  = 1.0 / 64
-	maxFactor  = 64
+	maxFactor  = 512
 )
 
 // FindHeadroom raises the load, starting at Options.Factor, until the goal is missed, and then bisects. Each step runs

@@ -348,6 +348,8 @@ func TestStatementsFailOnOtherColumnsOrMoreWork(t *testing.T) {
 		{"most calls read more", readsMore, fail, "a call reads"},
 		{"one call reads far more", callsAfter(1, workload.Outcome{RowsRead: 10000}), fail, "a call reads"},
 		{"within the margin", callsAfter(4, workload.Outcome{Rows: 1, Buffers: 230}), pass, ""},
+		{"new trigger", func(r *Record) { r.Schema.Added = []catalog.Object{onOrders("trigger")} }, pass,
+			"Not checked: what a new trigger on orders stores"},
 		{"lost index with common values", scansWithoutIndex(800), unknown, "it used index by_id"},
 		{"lost index of a small table", scansWithoutIndex(200), pass, ""},
 		{"lost index", all(readsMore, func(r *Record) { r.Compared[0].After.Locks = nil }), fail, "without index by_id"},

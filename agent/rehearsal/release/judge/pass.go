@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release/facts"
 )
 
 // listedChecks is the number of checks that a pass names one by one.
@@ -53,6 +54,11 @@ func (j *judgment) uncheckedSentence() string {
 		unchecked.AddIf(recent.State == Unchecked, "%s on recent writes, because %s", c, recent.Reason)
 	}
 	unchecked = append(unchecked, j.unchecked...)
+	for _, o := range j.Schema.Added { // calls show only its errors and its work, and only for the replayed values
+		isWritten := slices.ContainsFunc(j.Queries, func(q facts.Query) bool { return q.Written[o.RelationName] })
+		note := "what a new trigger on " + o.RelationName + " stores, and its effect on rare values"
+		unchecked.AddIf(o.Kind == "trigger" && isWritten && !slices.Contains(unchecked, note), "%s", note)
+	}
 
 	if len(unchecked) == 0 {
 		return ""
