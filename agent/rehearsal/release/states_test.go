@@ -31,7 +31,7 @@ const (
 	updateJob = "UPDATE jobs SET state = $1 WHERE id = $2"
 )
 
-// jobsTest tests migrations for an application whose rows are briefly in the state "running". It also stands in for the
+// jobsTest tests migrations for an application whose rows are briefly in the state "running". It also replaces the
 // change log.
 type jobsTest struct {
 	capturedServer
