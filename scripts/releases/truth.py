@@ -26,7 +26,7 @@ TRANSIENT_CAUSES = {"deadlock detected": "deadlocks", "cached plan must not chan
 ERROR_MESSAGE = r"ERROR:  (.*?)(?: at character \d+)?\n"
 
 Rows = dict[str, dict[str, Any]]
-Statements = dict[str, list[int]]  # the calls and buffers of each text
+Statements = dict[str, list[int]]  # the calls, buffers and rows of each text
 
 
 @dataclass
@@ -59,14 +59,15 @@ class Truth:
                 findings.append(f"breaks: {calls[0].request}, {len(errors)} of {len(later)} calls: {errors[0]}")
 
     def compare_buffers(self, baselines: list[Statements], start: Statements, end: Statements) -> None:
-        for text, (calls, buffers) in end.items():
-            usual = [baseline[text][1] / baseline[text][0] for baseline in baselines if text in baseline]
-            earlier_calls, earlier_buffers = start.get(text, (0, 0))
-            if not usual or calls <= earlier_calls:
+        for text, totals in end.items():
+            earlier = start.get(text, [0, 0, 0])
+            calls, buffers, rows = (total - part for total, part in zip(totals, earlier, strict=True))
+            usual = [baseline[text] for baseline in baselines if text in baseline]
+            if not usual or calls <= 0:
                 continue
 
-            old = max(usual)
-            new = (buffers - earlier_buffers) / (calls - earlier_calls)
+            old = max(expected_buffers(baseline, rows / calls) for baseline in usual)
+            new = buffers / calls
             if new > max(SLOWER_FACTOR * old, old + SLOWER_BUFFERS):
                 self.harms.append(f"slows: from {old:.0f} to {new:.0f} buffers per call: {' '.join(text.split())}")
 
@@ -83,6 +84,13 @@ class Truth:
             # The application itself can have changed one or two of a thousand rows.
             if count > len(before) / 500:
                 findings.append(f"loses: {count} {kind} in {len(before)} rows of {table}")
+
+
+def expected_buffers(baseline: list[int], rows_per_call: float) -> float:
+    """A batch or a polling UPDATE reads more buffers when it has more rows to write, without being slower."""
+    calls, buffers, rows = baseline
+    usual_rows = max(1, rows / calls)
+    return buffers / calls * max(1, rows_per_call / usual_rows)
 
 
 def is_lost(old: object, new: object) -> bool:
@@ -102,7 +110,7 @@ def read_samples(deployment: Deployment, queries: str) -> dict[str, tuple[bool, 
 
 def read_statements(traffic: Traffic) -> Statements:
     query = f"""SELECT coalesce(json_object_agg(query, totals), '{{}}')
-                FROM (SELECT query, ARRAY[sum(calls), sum(shared_blks_hit + shared_blks_read)] AS totals
+                FROM (SELECT query, ARRAY[sum(calls), sum(shared_blks_hit + shared_blks_read), sum(rows)] AS totals
                       FROM pg_stat_statements WHERE userid = '{traffic.role}'::regrole GROUP BY query) texts"""
     statements: Statements = json.loads(traffic.deployment.query(OBSERVER, query))
     return statements
