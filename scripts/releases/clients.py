@@ -6,6 +6,7 @@ import random
 import threading
 import time
 import uuid
+from collections.abc import Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -40,11 +41,11 @@ class Traffic(ExitStack):
         self.log = deployment.directory / "primary.log"
         self.log_offset = 0  # where the primary's log of the current version and database begins
 
-    def serve(self, version: str) -> None:
-        """Replaces the running version, and checks that it answers every request."""
+    def serve(self, version: str, wrapper: Sequence[str] = ()) -> None:
+        """Replaces the running version, and checks that it answers every request. The wrapper runs the server."""
         self.close()
         name = f"server-{version}"
-        command = ["env", f"PGUSER={self.role}", *self.application.control("serve", version, str(self.port))]
+        command = ["env", f"PGUSER={self.role}", *wrapper, *self.application.control("serve", version, str(self.port))]
         self.deployment.spawn(name, command, self.application.root)
         self.callback(self.deployment.stop, name)
         self.log_offset = self.log.stat().st_size

@@ -40,9 +40,11 @@ def test_release(deployment: Deployment, release: Release, busy: bool, directory
         return test_command(deployment, deployment.application.stage(release), directory)
 
 
-def test_command(deployment: Deployment, tool: list[str], directory: Path) -> Result:
+def test_command(deployment: Deployment, tool: list[str], directory: Path, queries: Path | None = None) -> Result:
     """Tests a migration tool's command, and keeps the report and the tool's output in the directory."""
     options = [f"--instance={INSTANCE}", "--wait=10m", "--format=json", *deployment.application.test_options]
+    if queries:
+        options.append(f"--queries={queries}")
     command = [str(deployment.program), "test", deployment.agent_dsn(OWNER), *options, "--", *TIMER, *tool]
     start = time.monotonic()
     test = deployment.capture(command)
