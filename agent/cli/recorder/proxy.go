@@ -116,7 +116,7 @@ func (p *proxy) forward(ctx context.Context, client net.Conn) {
 		return
 	}
 
-	s := newSession(p.recorded)
+	s := newSession(p.recorded, string(startup))
 	var requests sync.WaitGroup
 	requests.Go(func() {
 		forwardRequests(server, client, s)
@@ -129,7 +129,7 @@ func (p *proxy) forward(ctx context.Context, client net.Conn) {
 	requests.Wait()
 
 	s.loops.finish()
-	s.transaction.finish()
+	s.migrations.finish()
 	if s.loggedIn {
 		p.sawLogin.Store(true)
 	}

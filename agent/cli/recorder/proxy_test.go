@@ -140,7 +140,7 @@ func TestProxyRecordsCompletedStatements(t *testing.T) {
 // libpq sends Sync both before and after the data of an extended COPY, and the server answers only the second.
 func TestSyncDuringCopyIsIgnored(t *testing.T) {
 	t.Parallel()
-	s := newSession(newRecording())
+	s := newSession(newRecording(), "")
 	s.handleResponse(readyForQuery, nil)
 	for _, kind := range []byte{executeMessage, syncMessage, copyDone, syncMessage} {
 		s.requests.add(kind, nil)

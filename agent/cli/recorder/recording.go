@@ -29,6 +29,7 @@ type recording struct {
 	entries         map[string]*entry // by the keys of their templates
 	loops           map[[2]*entry]bool
 	temporaryTables map[string]bool
+	historyUses     map[string]int // by connection pool
 	bytes           int
 	isFull          bool
 
@@ -38,13 +39,14 @@ type recording struct {
 // An entry is a distinct statement.
 type entry struct {
 	*template
-	isSelect, writesHistory bool
+	isSelect, usesHistory, writesHistory bool
 
 	inMigration, inApplication atomic.Bool // where it has run
 }
 
 func newRecording() *recording {
-	return &recording{entries: map[string]*entry{}, loops: map[[2]*entry]bool{}, temporaryTables: map[string]bool{}}
+	return &recording{entries: map[string]*entry{}, loops: map[[2]*entry]bool{}, temporaryTables: map[string]bool{},
+		historyUses: map[string]int{}}
 }
 
 // add takes a completed statement. It returns nil if the statement is left out.
@@ -68,7 +70,8 @@ func (r *recording) add(text string, tokens tokenList, oids []uint32) *entry {
 	}
 
 	normalized.text = key[:len(normalized.text)] // stores the text once
-	r.entries[key] = &entry{template: normalized, isSelect: isSelect(query), writesHistory: writesHistory(query)}
+	r.entries[key] = &entry{template: normalized, isSelect: isSelect(query),
+		usesHistory: usesHistory(query), writesHistory: writesHistory(query)}
 	return r.entries[key]
 }
 
@@ -91,6 +94,14 @@ func (r *recording) addLoop(parent, child *entry) {
 	if pair := [2]*entry{parent, child}; !r.loops[pair] && r.reserve(loopBytes) {
 		r.loops[pair] = true
 	}
+}
+
+// countHistoryUse returns how often a pool has used a migration tool's history, including this time.
+func (r *recording) countHistoryUse(pool string) int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.historyUses[pool]++
+	return r.historyUses[pool]
 }
 
 func (r *recording) countTooLong() {

@@ -9,10 +9,10 @@ import (
 // A session follows one connection, and records each statement when the server has completed it. Only the goroutine
 // that reads the responses may use it, except for the queue.
 type session struct {
-	recorded    *recording
-	requests    requestQueue
-	loops       loopDetector
-	transaction transaction
+	recorded   *recording
+	requests   requestQueue
+	loops      loopDetector
+	migrations migrationDetector
 
 	prepared map[string]*source // by name
 	portals  map[string]*source // until their first execution
@@ -33,9 +33,10 @@ type source struct {
 	entry     *entry // set by its first execution, if it is recorded
 }
 
-func newSession(recorded *recording) *session {
-	return &session{recorded: recorded, loops: loopDetector{recorded: recorded}, transaction: transaction{entries: map[*entry]bool{}},
-		prepared: map[string]*source{}, portals: map[string]*source{}}
+func newSession(recorded *recording, startup string) *session {
+	return &session{recorded: recorded, loops: loopDetector{recorded: recorded},
+		migrations: migrationDetector{recorded: recorded, pool: startup, undecided: entrySet{}},
+		prepared:   map[string]*source{}, portals: map[string]*source{}}
 }
 
 func (s *session) handleResponse(kind byte, body []byte) {
@@ -142,7 +143,7 @@ func (s *session) becomeReady(isOutsideTransaction bool) {
 	}
 	if isOutsideTransaction {
 		clear(s.portals)
-		s.transaction.finish()
+		s.migrations.endTransaction()
 	}
 
 	s.loggedIn = true
@@ -164,12 +165,13 @@ func (s *session) execute(completed *source) {
 			return
 		}
 		completed.entry = s.recorded.add(completed.text, tokens, completed.oids)
-		s.transaction.observe(tokens)
+		if completed.entry == nil {
+			s.migrations.observeOther(tokens)
+			return
+		}
 	}
-	if completed.entry != nil {
-		s.transaction.add(completed.entry)
-		s.loops.observe(completed.entry, s.rows)
-	}
+	s.migrations.observe(completed.entry)
+	s.loops.observe(completed.entry, s.rows)
 }
 
 // followPreparedStatement handles PREPARE, EXECUTE and DEALLOCATE, and reports whether the statement is one of them.
