@@ -112,6 +112,8 @@ func (p *proxy) forward(ctx context.Context, client net.Conn) {
 		return
 	}
 	defer server.Close()
+	stopServer := context.AfterFunc(ctx, func() { server.Close() })
+	defer stopServer()
 	if _, err := server.Write(startup); err != nil {
 		return
 	}
@@ -120,18 +122,27 @@ func (p *proxy) forward(ctx context.Context, client net.Conn) {
 	var requests sync.WaitGroup
 	requests.Go(func() {
 		forwardRequests(server, client, s)
-		server.Close()
+		closeWrite(server)
 	})
 	if err := forwardAuthenticationRequest(client, server); err == nil {
 		forwardResponses(client, server, s)
 	}
 	client.Close()
+	server.Close()
 	requests.Wait()
 
 	s.loops.finish()
 	s.migrations.finish()
 	if s.loggedIn {
 		p.sawLogin.Store(true)
+	}
+}
+
+// closeWrite passes on the end of the requests, and leaves it to the server to close the connection. Some drivers wait
+// for that, and then rely on the session's locks being released.
+func closeWrite(server net.Conn) {
+	if conn, ok := server.(interface{ CloseWrite() error }); !ok || conn.CloseWrite() != nil {
+		server.Close()
 	}
 }
 

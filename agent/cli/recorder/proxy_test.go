@@ -121,6 +121,11 @@ func TestProxyRecordsCompletedStatements(t *testing.T) {
 			conn.Exec(ctx, "SET standard_conforming_strings = off").Close()
 			conn.Exec(ctx, `SELECT 'a\' secret'`).Close()
 		}},
+		{name: "client stops writing", want: "\nSELECT pg_sleep($1);\n", client: func(conn *pgconn.PgConn) {
+			results := conn.Exec(ctx, "SELECT pg_sleep('0.1')")
+			closeWrite(conn.Conn())
+			results.Close()
+		}},
 		{name: "huge messages", want: "\nSELECT length($1);\n", tooLong: 2, client: func(conn *pgconn.PgConn) {
 			conn.Exec(ctx, "SELECT '"+huge+"'").Close()
 			conn.ExecParams(ctx, "SELECT '"+huge+"'", nil, nil, nil, nil).Close()
