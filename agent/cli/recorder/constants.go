@@ -109,7 +109,8 @@ func (n *normalizer) isFixed(v value) bool {
 	namesConfiguration := isTextSearch && previous.Is("(") && next.Is(",")
 	namesObject := next.Is("::") && isAny(n.tokens.at(v.end+1), "regclass", "regconfig", "regtype", "regproc")
 	hasSuffix := isAny(next, "uescape", "year", "month", "day", "hour", "minute", "second")
-	return isOption || namesConfiguration || namesObject || hasSuffix
+	isKey := current.kind == modifiers && isAny(previous, "[", ",") && isAny(next, "]", ",")
+	return isOption || isKey || namesConfiguration || namesObject || hasSuffix
 }
 
 // comparesDigits reports whether a condition such as 1 = 0 begins at a position.
@@ -170,10 +171,15 @@ func (n *normalizer) mayBeSecret(v value) bool {
 	}
 
 	name := v.start - 1
-	for name >= 0 && (!n.tokens[name].Name() || isAny(n.tokens[name], "in", "like", "ilike", "not")) {
+	for name >= 0 && !n.namesOperand(name) {
 		name--
 	}
 	return secretName.MatchString(n.tokens.at(name).Value) || connectionString.MatchString(n.tokens[v.end-1].Value)
+}
+
+// namesOperand reports whether the token at a position is a name, other than that of a comparison or a cast's type.
+func (n *normalizer) namesOperand(i int) bool {
+	return n.tokens[i].Name() && !isAny(n.tokens[i], "in", "like", "ilike", "not") && !n.tokens.at(i-1).Is("::")
 }
 
 // typeOf returns the type of the parameter that replaces a constant, or "" if the server can infer it.

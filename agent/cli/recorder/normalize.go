@@ -34,7 +34,7 @@ type scopeKind int
 
 const (
 	expressions scopeKind = iota
-	modifiers             // of a type, or a subscript
+	modifiers             // of a type, or a subscript or JSON path
 	typedData             // values that get their types from columns
 	untypedData           // values that have no such columns
 	storedData            // a row of an INSERT
@@ -111,6 +111,8 @@ func (n *normalizer) scopeAt(i int) scope {
 	inner := scope{opener: previous.Value}
 
 	switch {
+	case previous.Is("array") && isAny(n.tokens.at(i-2), "#>", "#>>", "#-"):
+		inner.kind = modifiers
 	case previous.Is("in"), previous.Is("array") && n.tokens[i].Is("["):
 		inner.kind = typedData
 		if previous.Is("array") {
