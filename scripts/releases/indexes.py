@@ -24,9 +24,14 @@ WORSE_FACTOR = 2
 WORSE_BUFFERS = 20
 
 
+def bare_statement(text: str) -> str:
+    """Collapses whitespace, and removes the recorder's comments, which can quote another statement."""
+    return " ".join(re.sub(r"(?m)^--.*", "", text).split())
+
+
 @dataclass
 class SpeedIndex:
-    """An entry of indexes.toml."""
+    """An entry of indexes.toml. That file's table `settings` instead overrides and extends history.toml."""
 
     name: str
     statement: str
@@ -35,7 +40,7 @@ class SpeedIndex:
 
     def find_statement(self, recording: Path) -> str:
         statements = recording.read_text().split("\n\n")
-        matches = [text for text in statements if re.search(self.statement, " ".join(text.split()))]
+        matches = [text for text in statements if re.search(self.statement, bare_statement(text))]
         if len(matches) != 1:
             raise SystemExit(f"{len(matches)} statements in {recording} match the pattern of {self.name}")
         return matches[0]
@@ -49,10 +54,12 @@ class IndexTrials(History):
         if not upgraded.exists():
             self.run(self.application.control("upgrade", self.application.versions[-1]), cwd=self.application.root)
             self.query(f"user={OWNER}", (self.application.source / "indexes.sql").read_text())
+            self.query(OBSERVER, "VACUUM ANALYZE")
             upgraded.touch()
 
     def record_requests(self, indexes: list[SpeedIndex]) -> Path:
         self.application.settings["requests"] = [request for index in indexes for request in index.requests]
+        self.environment |= self.application.settings.get("environment", {})
         recording = record_queries(self, self.application.versions[-1], self.application.name)
         for index in indexes:
             index.find_statement(recording)
@@ -104,6 +111,7 @@ def main() -> int:
     for name in [arguments.application] if arguments.application else APPLICATIONS:
         application = VersionedApplication(state / "indexes", name)
         entries = tomllib.loads((application.source / "indexes.toml").read_text())
+        application.settings |= entries.pop("settings", {})
         indexes = [SpeedIndex(index, **fields) for index, fields in entries.items()]
 
         with IndexTrials(application, arguments) as trials:

@@ -49,7 +49,7 @@ def record_queries(history: History, version: str, database: str) -> Path:
     with Traffic(history, history.application) as traffic:
         traffic.pause = DEPLOYMENT_PAUSE_SECONDS
         traffic.serve(version, recorder)
-        end = time.monotonic() + OBSERVED_SECONDS
+        end = time.monotonic() + history.application.settings.get("recorded_seconds", OBSERVED_SECONDS)
         traffic.wait_for_calls(RECORDED_CALLS)
         time.sleep(max(0, end - time.monotonic()))
 
