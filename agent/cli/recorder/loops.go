@@ -49,7 +49,7 @@ func (d *loopDetector) observe(executed *entry, rows int) {
 		}
 	}
 
-	if executed.isSelect && explains(rows, minRepetitions) {
+	if executed.isSelect && rows >= minRepetitions {
 		d.queries = append(d.queries, loop{parent: executed, rows: rows, position: d.position})
 	}
 }
@@ -67,5 +67,6 @@ func (d *loopDetector) report(l loop) {
 	}
 }
 
-// explains reports whether a query returned about as many rows as there are repetitions, or more.
-func explains(rows, repetitions int) bool { return rows+rows/4 >= repetitions }
+// explains reports whether a query returned about as many rows as there are repetitions. A session of a pool also
+// repeats statements for unrelated requests, so a larger number of rows proves nothing.
+func explains(rows, repetitions int) bool { return max(rows-repetitions, repetitions-rows) <= rows/4 }

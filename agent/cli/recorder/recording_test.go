@@ -106,7 +106,7 @@ func fillRandomly(random *rand.Rand, pattern string) string {
 	return pattern
 }
 
-func TestLoopsNeedAQueryWithEnoughRows(t *testing.T) {
+func TestLoopsNeedAQueryWithAsManyRows(t *testing.T) {
 	t.Parallel()
 	const parent = "SELECT a ->> 'line\nbreak' FROM p"
 	for _, c := range []struct {
@@ -118,10 +118,11 @@ func TestLoopsNeedAQueryWithEnoughRows(t *testing.T) {
 		{"one statement", 5, "paaaaa", 1},
 		{"cycle", 6, "pababababab", 2},
 		{"two requests", 5, "paaaaapaaaaa", 1},
-		{"few repetitions", 9, "paaaa", 0},
+		{"few repetitions", 5, "paaaa", 0},
+		{"many rows", 50, "paaaaa", 0},
 		{"few rows", 5, "paaaaaaaaaa", 0},
-		{"distant query", 9, "pbcdeaaaaa", 0},
-		{"query in the cycle", 9, "papapapapapa", 0},
+		{"distant query", 5, "pbcdeaaaaa", 0},
+		{"query in the cycle", 6, "papapapapapa", 0},
 	} {
 		recorded := newRecording()
 		detector := loopDetector{recorded: recorded}
