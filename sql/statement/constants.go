@@ -79,10 +79,7 @@ func (x *editor) constantOf(n *pg.A_Const) (constant, bool) {
 		return constant{}, false
 	}
 
-	c := constant{from: int(n.Location), to: int(x.tokens[i].End), value: n.GetSval().GetSval() + n.GetFval().GetFval()}
-	if n.GetIval() != nil {
-		c.value = fmt.Sprint(n.GetIval().Ival)
-	}
+	c := constant{from: int(n.Location), to: int(x.tokens[i].End), value: constantValue(n)}
 	return c, slices.Contains([]pg.Token{pg.Token_SCONST, pg.Token_ICONST, pg.Token_FCONST}, x.tokens[i].Token)
 }
 

@@ -35,6 +35,7 @@ type Plan struct {
 	HashCond    string   `json:"Hash Cond"`
 	MergeCond   string   `json:"Merge Cond"`
 	SortKey     []string `json:"Sort Key"`
+	Output      []string `json:"Output"` // only with VERBOSE
 }
 
 // ParsePlans parses the output of EXPLAIN. Rules can rewrite a statement to any number of plans.

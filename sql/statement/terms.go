@@ -11,7 +11,7 @@ import (
 	"foreshadow/sql/pgquery"
 )
 
-// Term is a use of a column in a plan that an index could serve. It contains no constant.
+// Term is a use of a column in a plan that an index could serve. It contains no value of a parameter.
 type Term struct {
 	Alias, Column string
 	Key           string // the index key as SQL, such as email or lower(email)
@@ -29,14 +29,18 @@ var indexedOperators = map[string]Place{"=": Equal, "<": Range, "<=": Range, ">"
 
 var sortOrder = regexp.MustCompile(`( DESC)?( NULLS (FIRST|LAST))?$`)
 
-// Terms returns the terms of a node's conditions, and its leading sort keys. The plan must be VERBOSE.
-func (p Plan) Terms() (conditions, order []Term) {
+// Terms returns the terms of a node's conditions, and its leading sort keys. Each is a column, or lower or upper of a
+// column. The plan must be VERBOSE.
+func (p Plan) Terms() (conditions, order []Term) { return TermReader{}.Terms(p) }
+
+// Terms is like Plan.Terms, but also returns the expressions that the reader accepts.
+func (r TermReader) Terms(p Plan) (conditions, order []Term) {
 	for _, text := range []string{p.Filter, p.IndexCond, p.RecheckCond, p.JoinFilter, p.HashCond, p.MergeCond} {
-		conditions = append(conditions, terms(expression(text))...)
+		conditions = append(conditions, r.conditionTerms(expression(text))...)
 	}
 	for _, text := range p.SortKey {
 		suffix := sortOrder.FindString(text)
-		t := term(expression(strings.TrimSuffix(text, suffix)), Other)
+		t := r.term(expression(strings.TrimSuffix(text, suffix)), Other)
 		if t == nil {
 			break
 		}
@@ -51,9 +55,9 @@ func expression(text string) *pg.Node {
 	return pgquery.First("SELECT WHERE " + text).GetSelectStmt().GetWhereClause()
 }
 
-func terms(n *pg.Node) (out []Term) {
+func (r TermReader) conditionTerms(n *pg.Node) (out []Term) {
 	predicate := func(column *pg.Node, before, after string) []Term {
-		t := term(column, Equal)
+		t := r.term(column, Equal)
 		for i := range t {
 			t[i].Predicate = before + t[i].Key + after
 		}
@@ -65,25 +69,36 @@ func terms(n *pg.Node) (out []Term) {
 		return predicate(b.Args[0], "NOT ", "")
 	case b != nil:
 		for _, arg := range b.Args {
-			out = append(out, terms(arg)...)
+			out = append(out, r.conditionTerms(arg)...)
 		}
 		return out
 	case null.GetNulltesttype() == pg.NullTestType_IS_NULL:
 		return predicate(null.Arg, "", " IS NULL")
 	case null != nil:
 		return predicate(null.Arg, "", " IS NOT NULL")
+	case n.GetBooleanTest() != nil:
+		test := n.GetBooleanTest()
+		return predicate(test.Arg, "", " "+strings.ReplaceAll(test.Booltesttype.String(), "_", " "))
 	case e != nil:
 		place := indexedOperators[pgquery.Last(e.Name)]
 		if place == Other {
 			return nil
 		}
-		return append(term(e.Lexpr, place), term(e.Rexpr, place)...)
+		return append(r.term(e.Lexpr, place), r.term(e.Rexpr, place)...)
 	}
 	return predicate(n, "", "")
 }
 
-// term returns one Term if n is a column, or lower or upper of a column.
-func term(n *pg.Node, place Place) []Term {
+// term returns one Term or none.
+func (r TermReader) term(n *pg.Node, place Place) []Term {
+	if t := columnTerm(n, place); t != nil || !r.acceptsExpressions {
+		return t
+	}
+	return r.expressionTerm(n, place)
+}
+
+// columnTerm returns one Term if n is a column, or lower or upper of a column.
+func columnTerm(n *pg.Node, place Place) []Term {
 	n = pgquery.Uncast(n)
 	before, after := "", ""
 	if f := n.GetFuncCall(); len(f.GetArgs()) == 1 && slices.Contains([]string{"lower", "upper"}, pgquery.Last(f.Funcname)) {

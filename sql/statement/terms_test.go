@@ -22,6 +22,30 @@ func TestTermsListIndexableConditionsAndSortKeys(t *testing.T) {
 	}
 }
 
+func TestExpressionTermsHaveOnlyTheConstantsOfTheStatement(t *testing.T) {
+	t.Parallel()
+	reader := NewTermReader("SELECT FROM o WHERE data ->> 'kind' = $1")
+	for condition, want := range map[string]string{
+		`((o.data ->> 'kind'::text) = 'secret'::text)`: `(data ->> 'kind'::text)`,
+		`(COALESCE(o.a, o."B") > 5)`:                   `(COALESCE(a, "B"))`,
+		`(o.done IS NOT TRUE)`:                         `done done IS NOT TRUE`,
+		`((o.data ->> 'secret'::text) = 'kind'::text)`: ``,
+		`((o.a + p.a) = 5)`:                            ``,
+		`((o.a + (InitPlan 1).col1) = 5)`:              ``,
+		`((o.a + $0) = 5)`:                             ``,
+		`(app.digest(o.a) = 5)`:                        ``,
+	} {
+		var got string
+		conditions, _ := reader.Terms(Plan{Filter: condition})
+		for _, c := range conditions {
+			got += strings.TrimSpace(c.Key + " " + c.Predicate)
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q", condition, got, want)
+		}
+	}
+}
+
 func TestBindReplacesOnlyTheGivenParameters(t *testing.T) {
 	t.Parallel()
 	if got := Bind("SELECT '$1', $1, $10, $2, 1", map[int]string{1: "'$2'", 10: "7"}); got != "SELECT '$1', ('$2'), (7), $2, 1" {

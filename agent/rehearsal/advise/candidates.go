@@ -227,7 +227,8 @@ func (t *table) share(where statement.Term) float64 {
 		return c.NullFraction
 	case strings.HasSuffix(where.Predicate, " IS NOT NULL"):
 		return 1 - c.NullFraction
-	case strings.HasPrefix(where.Predicate, "NOT "):
+	case strings.HasPrefix(where.Predicate, "NOT "), strings.HasSuffix(where.Predicate, " IS FALSE"),
+		strings.HasSuffix(where.Predicate, " IS NOT TRUE"):
 		value = "f"
 	}
 	if i := slices.Index(c.Common, value); i >= 0 {

@@ -1,6 +1,8 @@
 package advise
 
 import (
+	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -40,7 +42,7 @@ type Conditions struct {
 }
 
 // ConditionsOn returns the conditions of each scan of a table or its partitions. The plan must be VERBOSE.
-func (p *Proposer) ConditionsOn(plan statement.Plan, oid uint32) (scans []Conditions) {
+func (p *Proposer) ConditionsOn(plan statement.Plan, oid uint32, reader statement.TermReader) (scans []Conditions) {
 	for _, n := range plan.Nodes() {
 		t := p.tables[[2]string{n.Schema, n.Relation}]
 		if t == nil || t.OID != oid || n.Type == "ModifyTable" {
@@ -55,10 +57,13 @@ func (p *Proposer) ConditionsOn(plan statement.Plan, oid uint32) (scans []Condit
 		}
 
 		scan := Conditions{Scan: n}
-		own, _ := n.Terms()
+		own, _ := reader.Terms(n)
 		scan.Filters = slices.DeleteFunc(own, isForeign)
 		for _, other := range plan.Nodes() {
-			terms, order := other.Terms()
+			terms, order := reader.Terms(other)
+			if len(order) == 0 {
+				_, order = reader.Terms(statement.Plan{SortKey: extremeKey(other, n.Alias)})
+			}
 			if other.Join != "" {
 				scan.Joins = append(scan.Joins, slices.DeleteFunc(terms, isForeign)...)
 			}
@@ -75,6 +80,21 @@ func (p *Proposer) ConditionsOn(plan statement.Plan, oid uint32) (scans []Condit
 	return scans
 }
 
+var extreme = regexp.MustCompile(`^(?:min|max)\((\w+\.)?(\w+)\)$`)
+
+// extremeKey returns the column whose minimum or maximum a node computes, because an index in its order finds that at
+// once. The column has no alias if the statement has only one relation.
+func extremeKey(n statement.Plan, alias string) []string {
+	if n.Type != "Aggregate" || len(n.Output) == 0 {
+		return nil
+	}
+	match := extreme.FindStringSubmatch(n.Output[0])
+	if match == nil {
+		return nil
+	}
+	return []string{cmp.Or(match[1], pgquery.Ident(alias)+".") + match[2]}
+}
+
 // ForScan returns the indexes that may replace a scan, the most promising first.
 func (p *Proposer) ForScan(c Conditions) (proposals []Proposal) {
 	t := p.tables[[2]string{c.Scan.Schema, c.Scan.Relation}]
@@ -83,7 +103,7 @@ func (p *Proposer) ForScan(c Conditions) (proposals []Proposal) {
 	var searches []*index
 	for _, term := range c.Filters {
 		switch {
-		case strings.HasSuffix(term.Predicate, " NULL"): // unlike a test of a boolean, it cannot come from a guessed value
+		case strings.Contains(term.Predicate, " IS "): // unlike NOT done, it cannot come from a guessed value
 			where = term
 		case term.Place == statement.Equal:
 			equal = append(equal, term)

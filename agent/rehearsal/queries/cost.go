@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/sql/statement"
 )
 
@@ -112,6 +113,19 @@ func (c *cost) report() *rehearsal.Work {
 
 // keyCosts holds the costliest call with an ordinary key, and the call with the busiest key, which may be nil.
 type keyCosts struct{ ordinary, busiest *cost }
+
+// calls returns the variant that repeats both calls.
+func (k keyCosts) calls() workload.Variant {
+	v := workload.Variant{Ordinary: []string{k.ordinary.sql}}
+	if k.busiest != nil {
+		v.Busiest = k.busiest.sql
+	}
+	return v
+}
+
+func (k keyCosts) isCheap(limit int64) bool {
+	return k.worst(limit).isComplete() && k.worst(limit).work() <= limit
+}
 
 // worst prefers an excessive call to one that does more work for more rows.
 func (k keyCosts) worst(limit int64) *cost {

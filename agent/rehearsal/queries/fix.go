@@ -13,7 +13,6 @@ import (
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/advise"
-	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/sql/statement"
 )
 
@@ -29,9 +28,9 @@ type builtIndex struct {
 }
 
 // describeCause continues a sentence about an excessive call.
-func (r *run) describeCause(c *cost) string {
+func (r *run) describeCause(f *Finding, c *cost) string {
 	t := c.largeTables()[0]
-	scans := r.proposer.ConditionsOn(c.plan, t.OID)
+	scans := r.proposer.ConditionsOn(c.plan, t.OID, f.terms)
 	if keys := c.unindexedKeysOf(t); len(scans) == 0 && len(keys) > 0 {
 		return fmt.Sprintf("scans %s for each changed row, because foreign key %s has no index", t.Name, keys[0].Name)
 	}
@@ -40,7 +39,7 @@ func (r *run) describeCause(c *cost) string {
 	}
 
 	scan := scans[max(0, slices.IndexFunc(scans, func(s advise.Conditions) bool { return s.Scan.Type == "Seq Scan" }))]
-	filtered, _ := statement.Plan{Filter: scan.Scan.Filter}.Terms()
+	filtered, _ := f.terms.Terms(statement.Plan{Filter: scan.Scan.Filter})
 	isWhole := scan.Scan.IndexCond+scan.Scan.RecheckCond == ""
 	isSelective := scan.Scan.Rows <= float64(t.Rows/selectiveRatio)
 	switch {
@@ -103,7 +102,7 @@ func (r *run) advise(ctx context.Context) error {
 
 // noteGrowth assumes that the work is proportional to the rows of the costliest table.
 func (f *Finding) noteGrowth(today map[string]float64) {
-	c := f.excessive.worst(f.limit)
+	c := f.excessive[0].worst(f.limit)
 	t := c.largeTables()[0]
 	var rows float64
 	for _, part := range t.Parts {
@@ -118,29 +117,52 @@ func (f *Finding) noteGrowth(today map[string]float64) {
 // findIndexes builds indexes until the statement is no longer excessive, and reports those that the planner then uses.
 // An index that does not help alone remains, because a join or an OR can need several.
 func (r *run) findIndexes(ctx context.Context, f *Finding) (err error) {
-	calls := workload.Variant{Ordinary: []string{f.excessive.ordinary.sql}}
-	if f.excessive.busiest != nil {
-		calls.Busiest = f.excessive.busiest.sql
-	}
-	before := f.excessive.worst(f.limit)
-	costs := *f.excessive
+	costs := f.excessive[0]
+	before := costs.worst(f.limit)
 
 	tried := map[string]bool{}
-	for costs.worst(f.limit).isExcessive(f.limit) && len(tried) < maxBuilds {
-		proposals := r.propose(costs.worst(f.limit))
+	for builds := 0; costs.worst(f.limit).isExcessive(f.limit) && builds < maxBuilds; {
+		proposals := r.propose(f, costs.worst(f.limit))
 		next := slices.IndexFunc(proposals, func(p advise.Proposal) bool { return !tried[p.Prefix] })
 		if next < 0 {
 			break
 		}
-		tried[proposals[next].Prefix] = true
-		if err := r.build(ctx, proposals[next]); err != nil {
+		proposal := proposals[next]
+		tried[proposal.Prefix] = true
+		if err := r.build(ctx, proposal); err != nil {
 			return err
 		}
-		if costs, err = r.measureVariant(ctx, calls, f.limit); err != nil {
+		if r.built[proposal.Prefix].bytes == 0 {
+			continue
+		}
+
+		builds++
+		if costs, err = r.measureVariant(ctx, f.excessive[0].calls(), f.limit); err != nil {
 			return err
 		}
 	}
 
+	// No index can make it cheap to count a common state, but the application may ask for a rare one.
+	for _, other := range f.excessive[1:] {
+		if len(tried) == 0 || !costs.worst(f.limit).isExcessive(f.limit) {
+			break
+		}
+		otherCosts, err := r.measureVariant(ctx, other.calls(), f.limit)
+		if err != nil {
+			return err
+		}
+		if otherCosts.isCheap(f.limit) {
+			costs = otherCosts
+			f.Notes = append(f.Notes, "the index helps only for some states or patterns")
+		}
+	}
+
+	r.reportIndexes(f, before, costs, tried)
+	return nil
+}
+
+// reportIndexes takes the worst call without the indexes, the calls with them, and the prefixes of their names.
+func (r *run) reportIndexes(f *Finding, before *cost, costs keyCosts, tried map[string]bool) {
 	after := costs.worst(f.limit)
 	for _, prefix := range slices.Sorted(maps.Keys(r.built)) {
 		isUsed := costs.ordinary.uses(prefix) || costs.busiest.uses(prefix) || before.isDeduced && tried[prefix]
@@ -163,7 +185,6 @@ func (r *run) findIndexes(ctx context.Context, f *Finding) (err error) {
 		f.Indexed = after.report()
 		f.Action = "Add the index in the report."
 	}
-	return nil
 }
 
 func (c *cost) uses(prefix string) bool {
@@ -171,12 +192,12 @@ func (c *cost) uses(prefix string) bool {
 }
 
 // propose returns the indexes for the costliest table of a call, and then for its other large tables.
-func (r *run) propose(c *cost) (proposals []advise.Proposal) {
+func (r *run) propose(f *Finding, c *cost) (proposals []advise.Proposal) {
 	for _, t := range c.largeTables() {
 		for _, key := range c.unindexedKeysOf(t) {
 			proposals = append(proposals, r.proposer.ForColumns(t.OID, key.Columns)...)
 		}
-		for _, scan := range r.proposer.ConditionsOn(c.plan, t.OID) {
+		for _, scan := range r.proposer.ConditionsOn(c.plan, t.OID, f.terms) {
 			proposals = append(proposals, r.proposer.ForScan(scan)...)
 		}
 	}
@@ -184,7 +205,7 @@ func (r *run) propose(c *cost) (proposals []advise.Proposal) {
 }
 
 // build creates an index, unless an earlier statement needed it too. The server may refuse it, as for keys that are too
-// long or have no operator class.
+// long or have no operator class, and for expressions that are not immutable or fail for some row.
 func (r *run) build(ctx context.Context, p advise.Proposal) error {
 	if _, exists := r.built[p.Prefix]; exists {
 		return nil
@@ -192,7 +213,8 @@ func (r *run) build(ctx context.Context, p advise.Proposal) error {
 
 	index := builtIndex{Proposal: p}
 	_, err := r.owner.Exec(ctx, p.Build)
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && slices.Contains([]string{"42", "54"}, refused.Code[:2]) {
+	refused, ok := errors.AsType[*pgconn.PgError](err)
+	if ok && slices.Contains([]string{"0A", "22", "42", "54"}, refused.Code[:2]) {
 		r.built[p.Prefix] = index
 		return nil
 	}

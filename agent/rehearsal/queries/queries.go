@@ -18,6 +18,7 @@ import (
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/advise"
 	"foreshadow/agent/rehearsal/workload"
+	"foreshadow/sql/statement"
 )
 
 const (
@@ -56,7 +57,8 @@ type Finding struct {
 
 	fingerprint string
 	limit       int64
-	excessive   *keyCosts // nil unless it fails for its work
+	terms       statement.TermReader
+	excessive   []keyCosts // the variants from the first excessive one on; nil unless it fails for its work
 }
 
 type run struct {

@@ -46,6 +46,7 @@ func (r *run) judge(ctx context.Context, q newQuery, e, predecessor workload.Exa
 	f = Finding{Names: difference.NamesIn(q.SQL), fingerprint: q.fingerprint, limit: workLimit(q.Statement)}
 	f.Text = cmp.Or(parsed.Text, lexer.Outline(q.SQL))
 	f.Line = q.Line
+	f.terms = statement.NewTermReader(q.SQL)
 	f.Verdict = rehearsal.Pass
 	f.Dismissal = errorID(f.Text)
 
@@ -125,7 +126,7 @@ func (r *run) judgeCalls(ctx context.Context, f *Finding, q newQuery, parsed sta
 		return err
 	}
 	excessive := slices.IndexFunc(variants, func(k keyCosts) bool { return k.worst(f.limit).isExcessive(f.limit) })
-	isCheap := func(k keyCosts) bool { return k.worst(f.limit).isComplete() && k.worst(f.limit).work() <= f.limit }
+	isCheap := func(k keyCosts) bool { return k.isCheap(f.limit) }
 	costs := variants[max(excessive, 0)]
 	worst := costs.worst(f.limit)
 	f.recordCalls(costs)
@@ -138,7 +139,7 @@ func (r *run) judgeCalls(ctx context.Context, f *Finding, q newQuery, parsed sta
 	case excessive < 0:
 		r.judgeCheapCall(f, worst, e)
 	case slices.ContainsFunc(variants, isCheap):
-		f.Notes = append(f.Notes, "for some states or patterns, it "+r.describeCause(worst))
+		f.Notes = append(f.Notes, "for some states or patterns, it "+r.describeCause(f, worst))
 		f.Unchecked = "whose work depends on a state or pattern that the file does not give"
 	default:
 		old, err := r.measureExample(ctx, predecessor, f.limit)
@@ -149,15 +150,15 @@ func (r *run) judgeCalls(ctx context.Context, f *Finding, q newQuery, parsed sta
 		lostColumn := predecessor.Skipped != nil && predecessor.Skipped.Rejected != nil &&
 			predecessor.Skipped.Rejected.Code == sqlerr.UndefinedColumn
 		if isNoWorse || lostColumn { // the predecessor had the same search
-			f.Notes = append(f.Notes, "it "+r.describeCause(worst)+", but is no worse than the statement that it replaces")
+			f.Notes = append(f.Notes, "it "+r.describeCause(f, worst)+", but is no worse than the statement that it replaces")
 			return nil
 		}
-		f.object(rehearsal.Fail, r.describeCause(worst), "")
+		f.object(rehearsal.Fail, r.describeCause(f, worst), "")
 		f.Notes.AddIf(len(old) > 0, "it does more than twice the work of the statement that it replaces")
 		f.Notes.AddIf(worst.timedOut, "a call was canceled after %s", workload.ProbeTimeout)
 		f.Notes.AddIf(worst.isDeduced, "the sampled rows are still referenced, so the scan is counted from the table's size")
 		f.Dismissal = workID(f.Text)
-		f.excessive = &costs
+		f.excessive = variants[excessive:]
 	}
 	return nil
 }

@@ -152,6 +152,36 @@ func containsInOrder(text, pattern string) bool {
 	return true
 }
 
+func TestIndexesAreFoundForExpressionsExtremesAndRareStates(t *testing.T) {
+	t.Parallel()
+	const script = "ALTER TABLE invoices ADD data jsonb, ADD disputed bool, ADD channel text; UPDATE invoices SET " +
+		"data = jsonb_build_object('code', reference), disputed = id < 9, channel = CASE WHEN id % 50 = 0 THEN 'mail' ELSE 'web' END"
+	cases := []struct{ sql, want string }{
+		{"SELECT id FROM invoices WHERE data ->> 'code' = $1", "((data ->> 'code'::text));"},
+		{"SELECT id FROM invoices ORDER BY coalesce(agent_id, account_id) DESC LIMIT 5", "((COALESCE(agent_id, account_id)));"},
+		{"SELECT count(*) FROM invoices WHERE disputed IS TRUE", "(disputed) WHERE disputed IS TRUE;"},
+		{"SELECT max(created_at) FROM invoices WHERE account_id = $1", "(account_id, created_at);"},
+		{"SELECT count(*) FROM invoices WHERE channel = $1", "only for some states or patterns.*(channel);"},
+		{"SELECT id FROM invoices WHERE reference LIKE $1 LIMIT 5", "(reference text_pattern_ops);"},
+		{"SELECT id FROM invoices WHERE date(created_at) = $1 AND agent_id = $2", "(agent_id);"},
+	}
+	var file string
+	for _, c := range cases {
+		file += c.sql + ";\n"
+	}
+
+	p := runQueries(t, newBillingRunner(t), script+"; ANALYZE invoices", map[string]string{"queries": file})
+	if stored, _ := json.Marshal(p); len(p.Queries) != len(cases) || strings.Contains(string(stored), "secret") {
+		t.Fatalf("report = %s, want %d findings and no value of the instance", stored, len(cases))
+	}
+	for _, q := range p.Queries {
+		c := cases[q.Line-1]
+		if got := fmt.Sprint(q.Notes, q.Indexes); q.Verdict != rehearsal.Fail || !containsInOrder(got, c.want) {
+			t.Errorf("%s: got %s with %s, want a failure with %s", c.sql, q.Verdict, got, c.want)
+		}
+	}
+}
+
 func TestNewStatementsRunAfterTheMigration(t *testing.T) {
 	t.Parallel()
 	r := newBillingRunner(t, "SELECT reference FROM invoices WHERE id = $1")

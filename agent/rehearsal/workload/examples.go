@@ -48,7 +48,7 @@ type NamedTable struct {
 type Variant struct {
 	Ordinary []string
 	Busiest  string // with the key that has the most rows; empty if the statement searches for no key
-	Absent   string // with a key that has no rows, for which no LIMIT ends a scan; may be empty
+	Absent   string // with a key or word that has no rows, for which no LIMIT ends a scan; may be empty
 }
 
 // Examples returns an Example for each statement, which must have IsNew set. Nothing is known about the rows per call, so
@@ -122,7 +122,7 @@ func (l *load) variants(ctx context.Context, i int) (variants []Variant) {
 	indexed := likely
 	infix := likely.withPicks()
 
-	var keys []statement.Parameter
+	var keys, searches []statement.Parameter
 	for _, p := range r.Parameters {
 		m, c := r.find(p)
 		_, hasConstant := l.o.Statements[i].Constants[p.Number]
@@ -130,6 +130,7 @@ func (l *load) variants(ctx context.Context, i int) (variants []Variant) {
 		case c == nil || p.Negated || hasConstant && r.keepsConstant(ctx, conn, p):
 		case p.Place == statement.Pattern:
 			infix.picks[p.Number-1] = infixPattern
+			searches = append(searches, p)
 		case p.Place != statement.Equal && p.Place != statement.In:
 		case p.Expression == "" && m.table.holdsStates(ctx, conn, c):
 			rare = rare.withValue(p, m.table.rarestState(ctx, conn, c))
@@ -156,6 +157,9 @@ func (l *load) variants(ctx context.Context, i int) (variants []Variant) {
 		if absent, ok := r.withAbsentKey(ctx, conn, sources, keys); ok {
 			v.Absent = l.bind(i, r.fill(absent, busiest))
 		}
+		if len(searches) > 0 && r.Kind == statement.Read {
+			v.Absent = l.bind(i, r.fill(sources.withAbsentWord(searches), busiest))
+		}
 		variants = append(variants, v)
 	}
 	return variants
@@ -174,6 +178,19 @@ func (r *recipe) withAbsentKey(ctx context.Context, conn *pgconn.PgConn, sources
 		}
 	}
 	return sources, false
+}
+
+// absentWord has only rare trigrams.
+const absentWord = "qzxjvkq"
+
+// withAbsentWord keeps the form of each pattern, but searches for a word that no row has, as users often do.
+func (c candidate) withAbsentWord(searches []statement.Parameter) candidate {
+	for _, p := range searches {
+		forms := patterns(p.Operator, always(absentWord))
+		form := forms[min(c.picks[p.Number-1], infixPattern)]
+		c = c.withValue(p, new(string(form(0))))
+	}
+	return c
 }
 
 // likelySources returns the most likely sources with which a call succeeds.
