@@ -106,6 +106,13 @@ func TestCommandIsObservedAndJudged(t *testing.T) {
 		})
 	}
 
+	t.Run("harm after an ignored error", func(t *testing.T) {
+		test := startCommand(t, r, map[string]string{"duration": "10ms", "max_block": "1h", "only_statements": "on",
+			"statements": "1/s: SELECT state FROM orders WHERE id = $1"})
+		dialCommand(t, test).run(wrong, "ALTER TABLE orders DROP state")
+		finishCommand(t, test, 0, rehearsal.Fail, "fails after the migration")
+	})
+
 	t.Run("script with an omitted backfill", func(t *testing.T) {
 		script := add + ";\n-- THIS OPERATION CANNOT BE WRITTEN AS SQL\nALTER TABLE orders ALTER note SET NOT NULL"
 		report, err := Run(t.Context(), r, Request{Instance: "next", Script: script})

@@ -15,6 +15,7 @@ import (
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/dismiss"
 	"foreshadow/agent/rehearsal/load"
 	"foreshadow/agent/rehearsal/release/facts"
 	"foreshadow/agent/rehearsal/workload"
@@ -230,6 +231,9 @@ func TestCommandMustApplyItsWholeMigration(t *testing.T) {
 		{"only queries", query, pass, "sent only queries"},
 		{"disconnected", func(r *Record) { r.Command.Abandoned = &r.Steps[0] }, unknown, "without committing"},
 		{"ignored error", all(stepError("42P01"), rolledBack), unknown, "ignored an error"},
+		{"expected error", all(stepError("42P01"), rolledBack, func(r *Record) {
+			r.Dismissed = []string{dismiss.ID("error 42P01 of " + r.Steps[0].Text)}
+		}), pass, "which is dismissed"},
 		{"retried error", stepError("42P01"), pass, ""},
 		{"looks for its history table", all(query, stepError("42P01")), pass, ""},
 		{"rolled back", rolledBack, unknown, "rolled back"},

@@ -10,6 +10,7 @@ import (
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/dismiss"
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/sqlerr"
 )
@@ -57,8 +58,32 @@ func (j *judgment) judgeCommand() {
 	j.refused = status != 0 && !wasKilled(status) && j.Err != nil
 	if j.refused {
 		j.report.Steps[j.ErrStep].Verdict = rehearsal.Fail
-	} else if verdict, reason := j.judgeExit(); verdict != rehearsal.Pass {
+		return
+	}
+	if status == 0 {
+		j.judgeIgnoredErrors()
+	}
+	if verdict, reason := j.judgeExit(); verdict != rehearsal.Pass {
 		j.object("command", objection{verdict, notApplied, reason, "Read the command's output, and correct the command."})
+	}
+}
+
+// judgeIgnoredErrors prevents a pass unless the errors are dismissed. Some tools, such as psql, exit with 0 after an error,
+// but a migration can also catch one on purpose. Tools probe for their history table with a query.
+func (j *judgment) judgeIgnoredErrors() {
+	for _, s := range j.Steps {
+		if s.Err == nil || s.Committed || s.IsQuery && s.Err.Code == sqlerr.UndefinedTable {
+			continue
+		}
+
+		cause := "the command ignored an error of " + rehearsal.OneLine(s.Text) + ": " + Refusal(s.Err)
+		id := dismiss.ID("error " + s.Err.Code + " of " + s.Text)
+		if !slices.Contains(j.Dismissed, id) {
+			j.object("command", objection{rehearsal.Unknown, notApplied, cause, fmt.Sprintf("Read the command's output, and "+
+				"correct the command. If the migration expects this error, add %s to %s.", id, dismiss.File)})
+			return
+		}
+		j.addDetail("%s, which is dismissed", cause)
 	}
 }
 
@@ -83,7 +108,7 @@ func (r *Record) describePrimarySchema() string {
 	return "the primary's schema did not change meanwhile, but its rows were not compared"
 }
 
-// CommandSucceeded reports whether the copy has the command's whole migration, so that calls can be compared.
+// CommandSucceeded reports whether the command has run to its end and committed its changes, so that calls can be compared.
 func (r *Record) CommandSucceeded() bool {
 	verdict, _ := r.judgeExit()
 	return verdict == rehearsal.Pass
@@ -110,16 +135,8 @@ func (r *Record) judgeExit() (verdict, reason string) {
 		return rehearsal.Unknown, "the command disconnected without committing " + rehearsal.OneLine(r.Command.Abandoned.Text)
 	}
 
-	// Some tools, such as psql, exit with 0 after an error. Others probe for their history table with a query.
 	for _, s := range r.Steps {
-		isProbe := s.IsQuery && s.Err != nil && s.Err.Code == sqlerr.UndefinedTable
-		if s.Err != nil && !s.Committed && !isProbe {
-			return rehearsal.Unknown,
-				"the command ignored an error of " + rehearsal.OneLine(s.Text) + ": " + Refusal(s.Err)
-		}
-	}
-	for _, s := range r.Steps {
-		if s.IsChange && s.Calls > 0 && !s.Committed {
+		if s.IsChange && s.Calls > 0 && !s.Committed && s.Err == nil {
 			return rehearsal.Unknown, "the command rolled back " + rehearsal.OneLine(s.Text)
 		}
 	}
