@@ -78,6 +78,12 @@ func (r TermReader) accepts(m proto.Message) bool {
 	return true
 }
 
+// convertsValue reports whether n is a cast, other than one that plans show for every comparison of a varchar.
+func convertsValue(n *pg.Node) bool {
+	cast := n.GetTypeCast()
+	return cast != nil && !slices.Contains([]string{"text", "bpchar"}, pgquery.Last(cast.TypeName.Names))
+}
+
 func lacksUserSchema(name []*pg.Node) bool {
 	return len(name) == 1 || pgquery.Strings(name)[0] == "pg_catalog"
 }

@@ -91,7 +91,8 @@ func (r TermReader) conditionTerms(n *pg.Node) (out []Term) {
 
 // term returns one Term or none.
 func (r TermReader) term(n *pg.Node, place Place) []Term {
-	if t := columnTerm(n, place); t != nil || !r.acceptsExpressions {
+	t := columnTerm(n, place)
+	if !r.acceptsExpressions || t != nil && !convertsValue(n) {
 		return t
 	}
 	return r.expressionTerm(n, place)

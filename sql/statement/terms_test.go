@@ -28,6 +28,8 @@ func TestExpressionTermsHaveOnlyTheConstantsOfTheStatement(t *testing.T) {
 	for condition, want := range map[string]string{
 		`((o.data ->> 'kind'::text) = 'secret'::text)`: `(data ->> 'kind'::text)`,
 		`(COALESCE(o.a, o."B") > 5)`:                   `(COALESCE(a, "B"))`,
+		`((o.code)::uuid = 'secret'::uuid)`:            `(code::uuid)`,
+		`((o.code)::text = 'secret'::text)`:            `code`,
 		`(o.done IS NOT TRUE)`:                         `done done IS NOT TRUE`,
 		`((o.data ->> 'secret'::text) = 'kind'::text)`: ``,
 		`((o.a + p.a) = 5)`:                            ``,

@@ -58,6 +58,7 @@ var testFormats = template.Must(template.New("").Funcs(template.FuncMap{
 	"ms":            func(ms *float64) string { return units.Milliseconds(value(ms)) },
 	"seconds":       func(ms *float64) float64 { return value(ms) / 1000 },
 	"markdown":      func(s string) string { return markdownText(&s) },
+	"fix":           fixOf,
 	"xml": func(s string) (string, error) {
 		var b strings.Builder
 		err := xml.EscapeText(&b, []byte(s))

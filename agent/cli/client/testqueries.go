@@ -64,3 +64,11 @@ func (r *releaseReport) NewStatements() []releaseStep { return r.stepsOf(phaseQu
 
 // Lines returns the lines of a step's detail.
 func (s releaseStep) Lines() []string { return strings.Split(value(s.Detail), "\n") }
+
+// fixOf returns the SQL in a line of a new statement's detail, or "" if the line is not its fix.
+func fixOf(line string) string {
+	if sql, found := strings.CutPrefix(line, "fix: "); found {
+		return sql
+	}
+	return ""
+}

@@ -61,6 +61,10 @@ type cost struct {
 
 func (c *cost) isComplete() bool { return c.err == nil && !c.timedOut }
 
+func (c *cost) hasNode(matches func(statement.Plan) bool) bool {
+	return slices.ContainsFunc(c.plan.Nodes(), matches)
+}
+
 // onLargeTables sums the reads of large tables. If scaled is set, it estimates them for the rows that the instance lacks.
 func (c *cost) onLargeTables(scaled bool) (sum reads) {
 	for t, r := range c.reads {

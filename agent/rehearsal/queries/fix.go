@@ -16,57 +16,13 @@ import (
 	"foreshadow/sql/statement"
 )
 
-const (
-	maxBuilds      = 4  // indexes that are tried for one statement
-	selectiveRatio = 10 // a condition that keeps more than one in this many rows is no cause of a scan
-)
+// maxBuilds is the number of indexes that are tried for one statement.
+const maxBuilds = 4
 
 // builtIndex is an index on the copy. Its size is 0 if it could not be built.
 type builtIndex struct {
 	advise.Proposal
 	bytes int64
-}
-
-// describeCause continues a sentence about an excessive call.
-func (r *run) describeCause(f *Finding, c *cost) string {
-	t := c.largeTables()[0]
-	scans := r.proposer.ConditionsOn(c.plan, t.OID, f.terms)
-	if keys := c.unindexedKeysOf(t); len(scans) == 0 && len(keys) > 0 {
-		return fmt.Sprintf("scans %s for each changed row, because foreign key %s has no index", t.Name, keys[0].Name)
-	}
-	if len(scans) == 0 {
-		return "reads much of " + t.Name + " in a trigger, function or materialized view"
-	}
-
-	scan := scans[max(0, slices.IndexFunc(scans, func(s advise.Conditions) bool { return s.Scan.Type == "Seq Scan" }))]
-	filtered, _ := f.terms.Terms(statement.Plan{Filter: scan.Scan.Filter})
-	isWhole := scan.Scan.IndexCond+scan.Scan.RecheckCond == ""
-	isSelective := scan.Scan.Rows <= float64(t.Rows/selectiveRatio)
-	switch {
-	case isWhole && isSelective && len(scan.Filters) > 0:
-		return fmt.Sprintf("scans %s, because no index serves its condition on %s", t.Name, listKeys(scan.Filters))
-	case isWhole && isSelective && scan.Scan.Filter != "":
-		return fmt.Sprintf("scans %s, because no index serves its condition", t.Name)
-	case isWhole && len(scan.Joins) > 0:
-		return fmt.Sprintf("scans %s to join it on %s", t.Name, listKeys(scan.Joins))
-	case len(scan.SortKeys) > 0 && c.plan.Type == "Limit":
-		return fmt.Sprintf("reads all matching rows of %s to sort them by %s", t.Name, listKeys(scan.SortKeys))
-	case isWhole && scan.Scan.Filter == "":
-		return "reads all of " + t.Name
-	case !isWhole && len(filtered) > 0:
-		return fmt.Sprintf("filters many rows of %s, because its index lacks %s", t.Name, listKeys(filtered))
-	}
-	return "reads many more rows of " + t.Name + " than it returns"
-}
-
-func listKeys(terms []statement.Term) string {
-	var keys []string
-	for _, term := range terms {
-		if !slices.Contains(keys, term.Key) {
-			keys = append(keys, term.Key)
-		}
-	}
-	return strings.Join(keys, ", ")
 }
 
 // advise completes the findings on excessive statements. All statements have been judged before the first index is built.
@@ -172,7 +128,12 @@ func (r *run) reportIndexes(f *Finding, before *cost, costs keyCosts, tried map[
 		}
 	}
 
-	f.Action = "Rewrite the statement so that it reads fewer rows."
+	f.Action = "Rewrite the statement so that it reads fewer rows, unless only a test sends it."
+	hasPattern := before.hasNode(func(n statement.Plan) bool {
+		conditions, _ := n.Terms()
+		return slices.ContainsFunc(conditions, func(t statement.Term) bool { return t.Place == statement.Pattern })
+	})
+	f.Notes.AddIf(hasPattern && f.Indexes == nil && !r.hasTrigrams, "a trigram index may help, but needs the extension pg_trgm")
 	switch {
 	case len(tried) == 0:
 		f.Notes = append(f.Notes, "no index was found that could help")

@@ -74,7 +74,7 @@ func (r *run) measure(ctx context.Context, sql string, limit int64) (*cost, erro
 		r.addPreventedChecks(c)
 	}
 
-	scansToJoin := slices.ContainsFunc(c.plan.Nodes(), func(n statement.Plan) bool { return n.HashCond+n.MergeCond != "" })
+	scansToJoin := c.hasNode(func(n statement.Plan) bool { return n.HashCond+n.MergeCond != "" })
 	if !scansToJoin || !c.isExcessive(limit) {
 		return c, nil
 	}
@@ -90,13 +90,17 @@ func (r *run) measure(ctx context.Context, sql string, limit int64) (*cost, erro
 	return c, nil
 }
 
-// addPreventedChecks completes the cost of deleting a row that is still referenced. The application deletes the
-// referencing rows first, and the server then scans all of each table whose foreign key has no index.
+// addPreventedChecks corrects the cost of deleting a row that is still referenced. The application deletes the
+// referencing rows first, so the server does not read them, but scans all of each table whose foreign key has no index.
 func (r *run) addPreventedChecks(c *cost) {
-	if !slices.ContainsFunc(c.plan.Nodes(), func(n statement.Plan) bool { return n.Operation == "Delete" }) {
+	if !c.hasNode(func(n statement.Plan) bool { return n.Operation == "Delete" }) {
 		return
 	}
 	for _, t := range r.tables {
+		isInPlan := c.hasNode(func(n statement.Plan) bool { return slices.Contains(t.Parts, n.Schema+"."+n.Relation) })
+		if t.Name == c.err.TableName && !isInPlan {
+			delete(c.reads, t)
+		}
 		if len(c.unindexedKeysOf(t)) > 0 {
 			c.reads[t] = reads{max(c.reads[t].rows, t.Rows), max(c.reads[t].buffers, t.Pages)}
 			c.isDeduced = true

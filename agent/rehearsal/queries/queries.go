@@ -63,12 +63,13 @@ type Finding struct {
 
 type run struct {
 	Options
-	result   Result
-	session  *pgx.Conn // of the tester
-	owner    *pgx.Conn // never runs a tester's statement
-	tables   map[uint32]*table
-	proposer *advise.Proposer
-	built    map[string]builtIndex // by prefix
+	result      Result
+	session     *pgx.Conn // of the tester
+	owner       *pgx.Conn // never runs a tester's statement
+	tables      map[uint32]*table
+	proposer    *advise.Proposer
+	hasTrigrams bool
+	built       map[string]builtIndex // by prefix
 }
 
 // Run judges the new statements.

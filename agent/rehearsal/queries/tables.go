@@ -77,6 +77,7 @@ func (r *run) readTables(ctx context.Context) error {
 	const trigramSQL = `SELECT coalesce(min(nspname), '') FROM pg_extension JOIN pg_namespace n ON n.oid = extnamespace
 		WHERE extname = 'pg_trgm'`
 	err = r.owner.QueryRow(ctx, trigramSQL).Scan(&trigramSchema)
+	r.hasTrigrams = trigramSchema != ""
 	r.proposer = advise.NewProposer(definitions, trigramSchema)
 	return err
 }

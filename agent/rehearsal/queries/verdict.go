@@ -138,6 +138,10 @@ func (r *run) judgeCalls(ctx context.Context, f *Finding, q newQuery, parsed sta
 		r.judgeFailedCall(f, q, parsed, costs.busiest, e)
 	case excessive < 0:
 		r.judgeCheapCall(f, worst, e)
+		isPaged := worst.work() > 0 && worst.rows > 1 && slices.ContainsFunc(parsed.Parameters, isOffset)
+		if isPaged && f.Unchecked == "" {
+			f.Unchecked = "whose OFFSET may be large"
+		}
 	case slices.ContainsFunc(variants, isCheap):
 		f.Notes = append(f.Notes, "for some states or patterns, it "+r.describeCause(f, worst))
 		f.Unchecked = "whose work depends on a state or pattern that the file does not give"
@@ -162,6 +166,8 @@ func (r *run) judgeCalls(ctx context.Context, f *Finding, q newQuery, parsed sta
 	}
 	return nil
 }
+
+func isOffset(p statement.Parameter) bool { return p.Place == statement.Offset }
 
 func (r *run) measureExample(ctx context.Context, e workload.Example, limit int64) (variants []keyCosts, err error) {
 	for _, v := range e.Variants {
@@ -207,7 +213,7 @@ func (r *run) judgeFailedCall(f *Finding, q newQuery, parsed statement.Statement
 	mayOmitColumn := c.err.Code == notNullViolation && !slices.ContainsFunc(parsed.References, func(ref statement.Reference) bool {
 		return ref.Assigned && (ref.Column == c.err.ColumnName || ref.Column == "")
 	})
-	scansLargeTable := slices.ContainsFunc(c.plan.Nodes(), func(n statement.Plan) bool {
+	scansLargeTable := c.hasNode(func(n statement.Plan) bool {
 		return n.Type == "Seq Scan" && r.isLarge(n.Schema+"."+n.Relation)
 	})
 	namesLargeTable := slices.ContainsFunc(e.Tables, func(t workload.NamedTable) bool {

@@ -85,6 +85,11 @@ func TestNewStatementsGetVerdictCauseAndFix(t *testing.T) {
 		{"SELECT id FROM invoices WHERE account_id = $1 AND reference = $2", rehearsal.Fail, "the busiest key reads 90000 rows"},
 		{"SELECT 1 FROM invoices WHERE agent_id = $1 LIMIT 1", rehearsal.Fail, "reads 90000 rows.*for 0 rows"},
 		{"SELECT id FROM invoices WHERE created_at IS NULL", rehearsal.Fail, "WHERE created_at IS NULL;"},
+		{"SELECT id, state FROM invoices ORDER BY id LIMIT 20 OFFSET 80000", rehearsal.Fail, "that its OFFSET skips"},
+		{"SELECT id, count(*) OVER () FROM invoices ORDER BY id LIMIT 20", rehearsal.Fail, "for a window function"},
+		{"SELECT DISTINCT ON (agent_id) id FROM invoices ORDER BY agent_id, id", rehearsal.Fail, "to find the distinct ones"},
+		{"SELECT 1 FROM invoices i JOIN accounts a ON a.id = account_id WHERE i.id = $1 OR a.email LIKE 'x'", rehearsal.Fail,
+			"an OR combines conditions on several tables"},
 
 		{"SELECT reference FROM invoices WHERE id = -1", rehearsal.Pass, ""},
 		{"SELECT id FROM accounts WHERE lower(email) LIKE '%test%'", rehearsal.Pass, ""},
@@ -93,6 +98,7 @@ func TestNewStatementsGetVerdictCauseAndFix(t *testing.T) {
 		{"SELECT id FROM invoices WHERE state IN ('open')", rehearsal.Pass, ""},
 		{"SELECT max(created_at) FROM invoices WHERE state = $1", rehearsal.Pass, "for some states or patterns"},
 		{"SELECT * FROM invoices WHERE id > 5 ORDER BY id LIMIT 100", rehearsal.Pass, ""},
+		{"SELECT * FROM invoices ORDER BY id DESC LIMIT $1 OFFSET $2", rehearsal.Pass, "whose OFFSET may be large"},
 		{"DELETE FROM accounts WHERE id = $1", rehearsal.Pass, ""},
 		{"INSERT INTO accounts VALUES (1, 'a@test'), (2, 'b@test')", rehearsal.Pass, ""},
 		{"SELECT id, state FROM invoices WHERE reference = 'x' AND agent_id = 2", rehearsal.Pass, "no worse than"},
@@ -116,8 +122,8 @@ func TestNewStatementsGetVerdictCauseAndFix(t *testing.T) {
 	}
 
 	p := runQueries(t, r, "", map[string]string{"queries": file})
-	if p.Verdict != rehearsal.Fail || !strings.Contains(p.Reason, "13 new statements are affected") {
-		t.Errorf("verdict = %s: %s, want 13 failures", p.Verdict, p.Reason)
+	if p.Verdict != rehearsal.Fail || !strings.Contains(p.Reason, "17 new statements are affected") {
+		t.Errorf("verdict = %s: %s, want 17 failures", p.Verdict, p.Reason)
 	}
 	if stored, _ := json.Marshal(p); strings.Contains(string(stored), "secret") {
 		t.Errorf("the report has a value of the instance: %s", stored)
@@ -186,6 +192,9 @@ func TestNewStatementsRunAfterTheMigration(t *testing.T) {
 	t.Parallel()
 	r := newBillingRunner(t, "SELECT reference FROM invoices WHERE id = $1")
 	const search = "SELECT id FROM invoices WHERE reference = $1"
+	const twoOwners = `CREATE TABLE teams AS SELECT generate_series(1, 2) id; ALTER TABLE teams ADD PRIMARY KEY (id);
+		CREATE TABLE posts AS SELECT 1 + i / 45001 team_id FROM generate_series(1, 90000) i; CREATE INDEX ON posts (team_id);
+		ALTER TABLE posts ADD FOREIGN KEY (team_id) REFERENCES teams; GRANT ALL ON teams, posts TO web; ANALYZE teams, posts`
 
 	for _, c := range []struct{ name, script, parameter, value, verdict, want string }{
 		{"index", "CREATE INDEX ON invoices (reference)", "queries", search, rehearsal.Pass, "judged 1 new statement"},
@@ -193,10 +202,13 @@ func TestNewStatementsRunAfterTheMigration(t *testing.T) {
 		{"hourly scan", "SELECT", "statements_after", "1/h: " + search, rehearsal.Pass, "judged 1 new statement"},
 		{"no grant", "CREATE TABLE refunds (id int)", "queries", "SELECT * FROM refunds", rehearsal.Fail, "Add a GRANT"},
 		{"empty table", "CREATE TABLE refunds (id int); GRANT SELECT ON refunds TO web", "queries", "SELECT * FROM refunds",
-			rehearsal.Pass, "Not checked: the work of 1 new statement on tables without rows"},
+			rehearsal.Pass, "Not checked: the work of 1 new statement on tables without rows (line 1)"},
+		{"only set-up", "SELECT", "queries", "SELECT relname FROM pg_class", rehearsal.Unknown, "no statement of the application"},
+		{"no trigrams", "SELECT", "queries", "SELECT id FROM invoices WHERE reference ILIKE '%x%'", rehearsal.Fail, "pg_trgm"},
+		{"referenced parent", twoOwners, "queries", "DELETE FROM teams WHERE id = $1", rehearsal.Pass, "calls fail"},
 	} {
 		p := runQueries(t, r, c.script, map[string]string{c.parameter: c.value})
-		if p.Verdict != c.verdict || !strings.Contains(p.Reason+p.Details().String(), c.want) {
+		if p.Verdict != c.verdict || !strings.Contains(fmt.Sprint(p.Reason, p.Details(), p.Queries), c.want) {
 			t.Errorf("%s: got %s: %s\n%s\nwant %s with %q", c.name, p.Verdict, p.Reason, p.Details(), c.verdict, c.want)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"foreshadow/agent/rehearsal"
@@ -25,6 +26,9 @@ func judgeNewStatements(j *judgment) {
 	}
 	findings := j.NewStatements.Findings
 	for _, f := range findings[:min(len(findings), storedQueries)] {
+		if f.Unchecked != "" {
+			f.Notes = append(slices.Clone(f.Notes), "it is one of the unchecked statements "+f.Unchecked)
+		}
 		j.report.Queries = append(j.report.Queries, f.Query)
 		line := f.Calls
 		line.Phase = "after"
@@ -34,13 +38,13 @@ func judgeNewStatements(j *judgment) {
 	}
 
 	byVerdict := map[string][]queries.Finding{}
-	unchecked := map[string]int{}
+	unchecked := map[string][]int{} // lines by reason
 	for _, f := range findings {
 		if f.Verdict != rehearsal.Pass || len(f.Notes) > 0 {
 			byVerdict[f.Verdict] = append(byVerdict[f.Verdict], f)
 		}
 		if f.Unchecked != "" {
-			unchecked[f.Unchecked]++
+			unchecked[f.Unchecked] = append(unchecked[f.Unchecked], f.Line)
 		}
 	}
 	for _, verdict := range []string{rehearsal.Fail, rehearsal.Unknown, rehearsal.Pass} {
@@ -51,10 +55,37 @@ func judgeNewStatements(j *judgment) {
 	}
 
 	for _, reason := range slices.Sorted(maps.Keys(unchecked)) {
-		j.unchecked = append(j.unchecked, "the work of "+count(unchecked[reason], "new statement")+" "+reason)
+		lines := unchecked[reason]
+		j.unchecked = append(j.unchecked, "the work of "+count(len(lines), "new statement")+" "+reason+listLines(lines))
 	}
 	j.unchecked.AddIf(j.NewStatements.Procedures > 0, "%s with CALL or DO", count(j.NewStatements.Procedures, "new statement"))
 	j.addDetail("%s", summarizeNewStatements(j.NewStatements))
+
+	if len(findings) == 0 && j.NewStatements.Omitted[queries.InProduction] == 0 {
+		j.objections = append(j.objections, objection{rehearsal.Unknown, "the new statements could not be judged",
+			"the file has no statement of the application", "Check that the test suite has run its tests."})
+	}
+}
+
+// listLines returns the first lines of the file in parentheses. Statements with a rate have the line 0.
+func listLines(lines []int) string {
+	const listed = 5
+	var numbers []string
+	for _, line := range lines {
+		if line > 0 {
+			numbers = append(numbers, strconv.Itoa(line))
+		}
+	}
+
+	switch {
+	case len(numbers) == 0:
+		return ""
+	case len(numbers) == 1:
+		return " (line " + numbers[0] + ")"
+	case len(numbers) > listed:
+		numbers = append(numbers[:listed], "...")
+	}
+	return " (lines " + strings.Join(numbers, ", ") + ")"
 }
 
 func summarizeNewStatements(result *queries.Result) string {
