@@ -67,7 +67,9 @@ class IndexTrials(History):
         self.query(OBSERVER, "VACUUM ANALYZE", "SELECT pg_stat_statements_reset()")
         return recording
 
-    def test_queries(self, name: str, migration: str, queries: Path) -> list[Finding]:
+    def test_queries(self, name: str, migration: str, statements: list[str]) -> list[Finding]:
+        queries = self.directory / "statements.sql"
+        queries.write_text("\n".join(statements))
         result = test_command(self, self.application.stage(Release(name, code=migration)), self.results / name, queries)
         if result.verdict == "error":
             raise SystemExit(f"the test {name} has no verdict: {result.reason}")
@@ -80,14 +82,13 @@ class IndexTrials(History):
         """Returns for each index whether the test has failed, and found one that is about as good."""
         shutil.rmtree(self.directory / "dev", ignore_errors=True)
         self.start_agent_and_instance()
-        with_indexes = {finding.statement: finding for finding in self.test_queries("all", "SELECT 1", recording)}
+        statements = [index.find_statement(recording) for index in indexes]
+        with_indexes = {finding.statement: finding for finding in self.test_queries("all", "SELECT 1", statements)}
 
         successes = []
-        for index in indexes:
-            queries = self.directory / "statement.sql"
-            queries.write_text(index.find_statement(recording))
+        for index, statement in zip(indexes, statements, strict=True):
             migration = f"DROP INDEX {', '.join([index.name, *index.later])}"
-            (finding,) = self.test_queries(index.name, migration, queries)
+            (finding,) = self.test_queries(index.name, migration, [statement])
 
             real = with_indexes[finding.statement]
             limit = max(WORSE_FACTOR * real.buffers, real.buffers + WORSE_BUFFERS)

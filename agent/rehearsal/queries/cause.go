@@ -27,6 +27,7 @@ func (r *run) describeCause(f *Finding, c *cost) string {
 	filtered, _ := f.terms.Terms(statement.Plan{Filter: scan.Scan.Filter})
 	isWhole := scan.Scan.IndexCond+scan.Scan.RecheckCond == ""
 	isSelective := scan.Scan.Rows <= float64(t.Rows/selectiveRatio)
+	isAggregated := c.hasNode(func(n statement.Plan) bool { return n.Type == "Aggregate" })
 	switch {
 	case isWhole && isSelective && len(scan.Filters) > 0:
 		return fmt.Sprintf("scans %s, because no index serves its condition on %s", t.Name, listKeys(scan.Filters))
@@ -42,7 +43,7 @@ func (r *run) describeCause(f *Finding, c *cost) string {
 		return "reads all matching rows of " + t.Name + " for a window function"
 	case c.plan.Type == "Unique":
 		return "reads all matching rows of " + t.Name + " to find the distinct ones"
-	case len(scan.SortKeys) > 0 && c.plan.Type == "Limit":
+	case len(scan.SortKeys) > 0 && c.plan.Type == "Limit" && !isAggregated:
 		return fmt.Sprintf("reads all matching rows of %s to sort them by %s", t.Name, listKeys(scan.SortKeys))
 	case isWhole && scan.Scan.Filter == "":
 		return "reads all of " + t.Name
@@ -50,7 +51,7 @@ func (r *run) describeCause(f *Finding, c *cost) string {
 		return fmt.Sprintf("filters many rows of %s, because its index lacks %s", t.Name, listKeys(filtered))
 	case c.hasNode(func(n statement.Plan) bool { return n.Relationship == "SubPlan" }):
 		return "reads many rows of " + t.Name + ", and has a subquery that the planner cannot turn into a join"
-	case c.plan.Type == "Aggregate":
+	case isAggregated:
 		return "reads all matching rows of " + t.Name + " to count or aggregate them"
 	}
 	return "reads many more rows of " + t.Name + " than it returns"

@@ -87,6 +87,7 @@ func TestNewStatementsGetVerdictCauseAndFix(t *testing.T) {
 		{"SELECT id FROM invoices WHERE created_at IS NULL", rehearsal.Fail, "WHERE created_at IS NULL;"},
 		{"SELECT id, state FROM invoices ORDER BY id LIMIT 20 OFFSET 80000", rehearsal.Fail, "that its OFFSET skips"},
 		{"SELECT id, count(*) OVER () FROM invoices ORDER BY id LIMIT 20", rehearsal.Fail, "for a window function"},
+		{"SELECT count(*) FROM invoices WHERE id % 2 = 0 LIMIT 1", rehearsal.Fail, "to count or aggregate them"},
 		{"SELECT DISTINCT ON (agent_id) id FROM invoices ORDER BY agent_id, id", rehearsal.Fail, "to find the distinct ones"},
 		{"SELECT 1 FROM invoices i JOIN accounts a ON a.id = account_id WHERE i.id = $1 OR a.email LIKE 'x'", rehearsal.Fail,
 			"an OR combines conditions on several tables"},
@@ -122,8 +123,8 @@ func TestNewStatementsGetVerdictCauseAndFix(t *testing.T) {
 	}
 
 	p := runQueries(t, r, "", map[string]string{"queries": file})
-	if p.Verdict != rehearsal.Fail || !strings.Contains(p.Reason, "17 new statements are affected") {
-		t.Errorf("verdict = %s: %s, want 17 failures", p.Verdict, p.Reason)
+	if p.Verdict != rehearsal.Fail || !strings.Contains(p.Reason, "18 new statements are affected") {
+		t.Errorf("verdict = %s: %s, want 18 failures", p.Verdict, p.Reason)
 	}
 	if stored, _ := json.Marshal(p); strings.Contains(string(stored), "secret") {
 		t.Errorf("the report has a value of the instance: %s", stored)
