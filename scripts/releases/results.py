@@ -19,6 +19,7 @@ CAUSES = {
     "blocks": r"blocked calls|blocks (reads|writes|changes)",
     "breaks": r"fails after|no longer returns|returns column",
     "slows": r"is slower after",
+    "loses": r"loses data",
     "aborts": r"^(?!.*fails after).*(SQLSTATE|exit)",
 }
 

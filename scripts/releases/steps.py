@@ -11,7 +11,7 @@ from deployment import OWNER
 from history import APPLICATIONS, History
 from outcomes import Outcome, fraction
 from queries import RECORDED_CALLS, Finding, new_parser, on_database, read_findings, record_queries
-from results import print_table
+from results import CAUSES, print_table
 from suite import state_directory, test_command
 from truth import Statements, deploy, read_statements
 from versions import VersionedApplication
@@ -42,11 +42,13 @@ class Step:
         return finding.verdict == "fail" and 0 < finding.buffers <= 2 * self.real_buffers(finding)
 
     def is_right(self) -> bool:
-        if not self.outcome.test or self.outcome.test.verdict != "fail":
+        test, truth = self.outcome.test, self.outcome.truth
+        if not test or test.verdict != "fail":
             return self.outcome.passed
 
-        has_cause = bool(self.objections or self.outcome.truth.harms)
-        return has_cause and all(map(self.is_confirmed, self.objections))
+        effects = {effect.partition(":")[0] for effect in truth.harms + truth.notes}
+        is_observed = any(re.search(CAUSES[effect], test.reason) for effect in effects & CAUSES.keys())
+        return (is_observed or bool(self.objections)) and all(map(self.is_confirmed, self.objections))
 
 
 def outline(statement: str) -> str:

@@ -68,8 +68,9 @@ class Truth:
 
             old = max(expected_buffers(baseline, rows / calls) for baseline in usual)
             new = buffers / calls
-            if new > max(SLOWER_FACTOR * old, old + SLOWER_BUFFERS):
-                self.harms.append(f"slows: from {old:.0f} to {new:.0f} buffers per call: {' '.join(text.split())}")
+            if new > SLOWER_FACTOR * old:
+                findings = self.harms if new > old + SLOWER_BUFFERS else self.notes
+                findings.append(f"slows: from {old:.0f} to {new:.0f} buffers per call: {' '.join(text.split())}")
 
     def compare_rows(self, table: str, is_read: bool, before: Rows, after: Rows) -> None:
         losses = Counter("deleted rows" for key in before if key not in after)
