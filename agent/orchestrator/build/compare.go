@@ -102,6 +102,10 @@ func (p *primary) compare(ctx context.Context, built *objects.Snapshot, exact bo
 	record := built.Compare(current)
 
 	ledgers, err := p.hashLedgers(ctx, 0)
+	maps.DeleteFunc(ledgers, func(table, _ string) bool { // release 0.3.0 recorded only the tools' own names
+		_, name, _ := strings.Cut(table, ".")
+		return built.Ledgers[table] == "" && !ledger.IsToolTable(name)
+	})
 	tables := slices.Sorted(maps.Keys(ledgers))
 	var written []string
 	if exact && err == nil && !maps.Equal(ledgers, built.Ledgers) { // reads the change log
@@ -185,7 +189,7 @@ func (p *primary) hashLedgers(ctx context.Context, lsn history.LSN) (map[string]
 		for _, c := range r.Columns {
 			columns = append(columns, c.Name)
 		}
-		if !ledger.IsToolTable(r.Name, columns...) || strings.Contains(r.Name, "lock") {
+		if !ledger.IsHistory(r.Name, columns) {
 			continue
 		}
 

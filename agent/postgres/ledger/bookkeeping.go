@@ -14,6 +14,19 @@ func IsToolTable(table string, columns ...string) bool {
 		return columnsOf(table) != nil
 	}
 
+	return hasOnlyToolColumns(columns)
+}
+
+// IsHistory reports whether a table lists applied migrations. Unlike IsToolTable, it needs all columns, so it can also
+// recognize a table that the application has named after itself, such as shop_migrations.
+func IsHistory(table string, columns []string) bool {
+	if strings.HasSuffix(strings.ToLower(table), "_migrations") && hasOnlyToolColumns(columns) {
+		return true
+	}
+	return IsToolTable(table, columns...) && !strings.Contains(table, "lock")
+}
+
+func hasOnlyToolColumns(columns []string) bool {
 	known := strings.Fields("id migration name hash batch timestamp executed_at run_on applied_at version")
 	return !slices.ContainsFunc(columns, func(name string) bool { return !slices.Contains(known, strings.ToLower(name)) })
 }

@@ -16,3 +16,15 @@ func TestIsToolTable(t *testing.T) {
 		}
 	}
 }
+
+func TestHistoryTableCanHaveTheNameOfTheApplication(t *testing.T) {
+	for table, want := range map[string]bool{
+		"shop_migrations version name timestamp": true, "bird_migrations id species": false,
+		"alembic_version version_num": true, "knex_migrations_lock index": false,
+	} {
+		names := strings.Fields(table)
+		if got := IsHistory(names[0], names[1:]); got != want {
+			t.Errorf("IsHistory(%s) = %v, want %v", table, got, want)
+		}
+	}
+}
