@@ -10,7 +10,14 @@ from difflib import get_close_matches
 from deployment import OWNER
 from history import APPLICATIONS, History
 from outcomes import Outcome, fraction
-from queries import RECORDED_CALLS, Finding, new_parser, on_database, read_findings, record_queries
+from queries import (
+    RECORDED_CALLS,
+    Finding,
+    new_parser,
+    on_database,
+    read_findings,
+    record_queries,
+)
 from results import CAUSES, print_table
 from suite import state_directory, test_command
 from truth import Statements, deploy, read_statements
