@@ -111,8 +111,9 @@ class Trials(History):
                 self.serve()
             truth = deploy(self.traffic, self.stage(migration), json.loads(self.baseline.read_text()))
 
-            # A busy host can extend a lock beyond a second, and a deadlock depends on the timing of the calls.
-            is_marginal = truth.summary() == "blocks" and truth.seconds < 2
+            # A busy host can extend a lock beyond a second, and a deadlock depends on the timing of the calls. A rare
+            # statement seems slower if its only call is the first on a connection, which reads the catalog.
+            is_marginal = truth.summary() == "slows" or (truth.summary() == "blocks" and truth.seconds < 2)
             if not is_marginal and (truth.harms or not migration.may_deadlock):
                 break
 
