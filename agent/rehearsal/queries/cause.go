@@ -20,7 +20,7 @@ func (r *run) describeCause(f *Finding, c *cost) string {
 		return fmt.Sprintf("scans %s for each changed row, because foreign key %s has no index", t.Name, keys[0].Name)
 	}
 	if len(scans) == 0 {
-		return "reads much of " + t.Name + " in a trigger, function or check of a foreign key"
+		return "reads much of " + t.Name + " in a trigger, function, foreign key check or materialized view"
 	}
 
 	scan := scans[max(0, slices.IndexFunc(scans, func(s advise.Conditions) bool { return s.Scan.Type == "Seq Scan" }))]
