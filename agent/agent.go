@@ -29,7 +29,7 @@ import (
 	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/build/masking/rules"
+	"foreshadow/agent/orchestrator/builder/masking/rules"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/advise"
 	"foreshadow/agent/shadow"

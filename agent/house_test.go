@@ -70,12 +70,12 @@ var systems = []system{
 		`agent/successor`, `agent/successor/switchover`, `agent/successor/coordinator`,
 	}},
 	{"contents", "hosts postgres", []string{
-		`agent/orchestrator/build/objects`,
-		`agent/orchestrator/build/fidelity`,
-		`agent/orchestrator/build/dataset`,
-		`agent/orchestrator/build/inspect agent/orchestrator/build/placeholder`,
-		`agent/orchestrator/build/generate`,
-		`agent/orchestrator/build/masking agent/orchestrator/build/planonly agent/orchestrator/build/seed`,
+		`agent/orchestrator/builder/objects`,
+		`agent/orchestrator/builder/fidelity`,
+		`agent/orchestrator/builder/dataset`,
+		`agent/orchestrator/builder/inspect agent/orchestrator/builder/placeholder`,
+		`agent/orchestrator/builder/generate`,
+		`agent/orchestrator/builder/masking agent/orchestrator/builder/planonly agent/orchestrator/builder/seed`,
 	}},
 	// Rehearsals get their servers through an interface, so they do not depend on the orchestrator.
 	{"rehearsal", "contents forecast/risk hosts postgres", []string{
@@ -90,7 +90,7 @@ var systems = []system{
 	// A backtest measures the application's statements, so it needs workload.
 	{"orchestrator", "agent/rehearsal/workload contents hosts postgres", []string{
 		`agent/orchestrator/plan`,
-		`agent/orchestrator/build agent/orchestrator/host/backend`,
+		`agent/orchestrator/builder agent/orchestrator/host/backend`,
 		`agent/orchestrator/backtest`,
 		`agent/orchestrator/registry`,
 		`agent/orchestrator/servers`,
@@ -99,7 +99,7 @@ var systems = []system{
 	}},
 	{"orchestrator-inputs", `config contents database mirror orchestrator postgres prediction rehearsal shadow
 		sql/engine`, []string{
-		`agent/orchestrator/inputs agent/orchestrator/build/masking/rules`,
+		`agent/orchestrator/inputs agent/orchestrator/builder/masking/rules`,
 	}},
 	{"governance", `cluster config database mirror orchestrator orchestrator-inputs prediction rehearsal shadow sql
 		successor`, []string{
@@ -282,8 +282,8 @@ func TestHouseRootStaysSmall(t *testing.T) {
 func TestSQLFilesMatchTheirUses(t *testing.T) {
 	t.Parallel()
 	call := regexp.MustCompile(`sqlFile\("(.*?)"\)`)
-	for _, dir := range []string{"mirror", "postgres/catalog", "orchestrator/build/seed", "predict/sampler",
-		"orchestrator/build/inspect", "orchestrator/build/generate", "orchestrator/build/placeholder",
+	for _, dir := range []string{"mirror", "postgres/catalog", "orchestrator/builder/seed", "predict/sampler",
+		"orchestrator/builder/inspect", "orchestrator/builder/generate", "orchestrator/builder/placeholder",
 		"rehearsal/drill", "rehearsal/release"} {
 		var used []string
 		sources, _ := filepath.Glob(dir + "/*.go")

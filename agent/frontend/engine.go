@@ -14,7 +14,7 @@ import (
 	"foreshadow/agent/governance/login"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/build/planonly"
+	"foreshadow/agent/orchestrator/builder/planonly"
 	"foreshadow/agent/predict"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/advise"

@@ -18,7 +18,7 @@ import (
 	"foreshadow/agent/governance/policy"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/build/masking/rules"
+	"foreshadow/agent/orchestrator/builder/masking/rules"
 	"foreshadow/agent/orchestrator/registry"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/successor/coordinator"

@@ -16,7 +16,7 @@ import (
 	"foreshadow/agent/governance/login"
 	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/build/masking/rules"
+	"foreshadow/agent/orchestrator/builder/masking/rules"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/predict"
 	"foreshadow/agent/rehearsal"

@@ -7,7 +7,7 @@ import (
 	"foreshadow/agent/governance/evidence"
 	"foreshadow/agent/governance/policy"
 	"foreshadow/agent/governance/snapshots"
-	"foreshadow/agent/orchestrator/build/masking/rules"
+	"foreshadow/agent/orchestrator/builder/masking/rules"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/successor"
 	"foreshadow/agent/successor/switchover"

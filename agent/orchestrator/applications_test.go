@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/orchestrator/build/dataset"
-	"foreshadow/agent/orchestrator/build/seed"
+	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/agent/orchestrator/builder/seed"
 )
 
 func TestGeneratedPagesAreConsistentAndEndNow(t *testing.T) {

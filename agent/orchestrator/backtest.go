@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"foreshadow/agent/orchestrator/backtest"
-	"foreshadow/agent/orchestrator/build"
-	"foreshadow/agent/orchestrator/build/fidelity"
+	"foreshadow/agent/orchestrator/builder"
+	"foreshadow/agent/orchestrator/builder/fidelity"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/orchestrator/registry"
@@ -14,7 +14,7 @@ import (
 
 // runBacktest measures the references, which completes the job's forecast. It then runs the job, compares the instance
 // with the references, and stores the result.
-func (o *Orchestrator) runBacktest(ctx context.Context, i *registry.Entry, job *build.Job) (report fidelity.Report, err error) {
+func (o *Orchestrator) runBacktest(ctx context.Context, i *registry.Entry, job *builder.Job) (report fidelity.Report, err error) {
 	job.Progress.Enter("copies for the backtest")
 	source, err := o.opts.Source(job.Config.Source)
 	if err != nil {

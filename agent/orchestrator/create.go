@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"foreshadow/agent/orchestrator/build"
-	"foreshadow/agent/orchestrator/build/fidelity"
+	"foreshadow/agent/orchestrator/builder"
+	"foreshadow/agent/orchestrator/builder/fidelity"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/orchestrator/registry"
@@ -147,13 +147,13 @@ func (o *Orchestrator) build(ctx context.Context, i *registry.Entry, op *registr
 		r.Message = ""
 		r.Differences = report.Differences
 		r.Schema = report.Schema
-		r.Report = build.ReportRows(job.Config, report, r.SizeBytes)
+		r.Report = builder.ReportRows(job.Config, report, r.SizeBytes)
 	})
 }
 
 // newJob returns a job that builds the server of r as the server of an entry.
-func (o *Orchestrator) newJob(i *registry.Entry, r registry.Record, op *registry.Progress) build.Job {
-	return build.Job{Config: r.Config, Progress: op, Place: func(ctx context.Context) (*host.Server, error) {
+func (o *Orchestrator) newJob(i *registry.Entry, r registry.Record, op *registry.Progress) builder.Job {
+	return builder.Job{Config: r.Config, Progress: op, Place: func(ctx context.Context) (*host.Server, error) {
 		return o.Servers.CreateHost(ctx, i, r, op.SetMessage)
 	}}
 }

@@ -21,7 +21,7 @@ import (
 	"foreshadow/sql/sqlerr"
 
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/build/planonly"
+	"foreshadow/agent/orchestrator/builder/planonly"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/agent/orchestrator/build"
+	"foreshadow/agent/orchestrator/builder"
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/orchestrator/registry"
@@ -113,7 +113,7 @@ func (o *Orchestrator) followOne(ctx context.Context, g Governance, i *registry.
 
 	err = o.update(ctx, g, i, method, outdated.Of(difference.NotGrown))
 	o.opts.Log.Info("an update of an instance has ended", "instance", c.Name, "method", method, "error", err)
-	if errors.Is(err, build.ErrNeedsRebuild) {
+	if errors.Is(err, builder.ErrNeedsRebuild) {
 		s.rebuildReason = err.Error()
 		return nil
 	}

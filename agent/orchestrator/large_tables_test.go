@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"foreshadow/agent/orchestrator/build/dataset"
-	"foreshadow/agent/orchestrator/build/seed"
+	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/agent/orchestrator/builder/seed"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 	"foreshadow/sql/quote"

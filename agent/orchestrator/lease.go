@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"foreshadow/agent/orchestrator/build"
+	"foreshadow/agent/orchestrator/builder"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/orchestrator/servers"
@@ -46,7 +46,7 @@ func (o *Orchestrator) LeaseRebuilt(ctx context.Context, name string, entered fu
 		op := o.Operations.Begin("rebuild", made.Source)
 		op.OnPhase = entered
 		place := func(context.Context) (*host.Server, error) { return made.Server, nil }
-		_, err = o.builder.Run(ctx, build.Job{Config: c, Progress: op, Place: place})
+		_, err = o.builder.Run(ctx, builder.Job{Config: c, Progress: op, Place: place})
 		op.End(err)
 		return err
 	})

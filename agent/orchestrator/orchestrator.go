@@ -12,8 +12,8 @@ import (
 	"runtime"
 	"time"
 
-	"foreshadow/agent/orchestrator/build"
-	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/builder"
+	"foreshadow/agent/orchestrator/builder/masking"
 	"foreshadow/agent/orchestrator/host/backend"
 	"foreshadow/agent/orchestrator/host/kubernetes"
 	"foreshadow/agent/orchestrator/host/local"
@@ -63,7 +63,7 @@ type Orchestrator struct {
 	Servers    *servers.Servers
 	QueryPlans *queryplans.Examiner
 
-	builder   build.Builder
+	builder   builder.Builder
 	agentHost *local.Host
 	followers followers
 	opts      Options
@@ -121,7 +121,7 @@ func (o *Orchestrator) openParts(opts Options) (err error) {
 		MaxSize: opts.MaxSize, DefaultBackend: opts.Backend, TTL: opts.TTL, MaxConnections: opts.MaxConnections}
 
 	// A dump lies next to the data directories, so that the same cleanup covers it.
-	o.builder = build.Builder{Sources: opts.Source, Schema: opts.Schema, Masking: opts.Masking, Log: opts.Log,
+	o.builder = builder.Builder{Sources: opts.Source, Schema: opts.Schema, Masking: opts.Masking, Log: opts.Log,
 		SchemaDir: func(name string) string { return o.agentHost.DataDir(name) + ".schema" }}
 
 	if err := o.Registry.Load(o.Planner.Backend); err != nil {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/build/planonly"
+	"foreshadow/agent/orchestrator/builder/planonly"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/cluster/pace/pacetest"

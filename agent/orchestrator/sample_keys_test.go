@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/orchestrator/build/dataset"
-	"foreshadow/agent/orchestrator/build/fidelity"
-	"foreshadow/agent/orchestrator/build/seed"
+	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/agent/orchestrator/builder/fidelity"
+	"foreshadow/agent/orchestrator/builder/seed"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/builder/masking"
 	"foreshadow/agent/postgres/restore"
 )
 

@@ -4,9 +4,9 @@ import (
 	"os"
 	"testing"
 
-	"foreshadow/agent/orchestrator/build/dataset"
-	"foreshadow/agent/orchestrator/build/fidelity"
-	"foreshadow/agent/orchestrator/build/seed"
+	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/agent/orchestrator/builder/fidelity"
+	"foreshadow/agent/orchestrator/builder/seed"
 )
 
 // trees are statements that must answer t in an instance of testdata/trees.sql in which each table has grown.

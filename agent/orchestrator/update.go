@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"foreshadow/agent/orchestrator/build"
+	"foreshadow/agent/orchestrator/builder"
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/orchestrator/registry"
@@ -24,7 +24,7 @@ func (o *Orchestrator) update(ctx context.Context, g Governance, old *registry.E
 		r = r.ForRebuild(*c, o.opts.Now())
 	} else {
 		if !r.Config.Hosted() || r.Config.PlanOnly() {
-			return fmt.Errorf("%w: its server cannot be copied", build.ErrNeedsRebuild)
+			return fmt.Errorf("%w: its server cannot be copied", builder.ErrNeedsRebuild)
 		}
 		r.Server = r.Config.NewServerID()
 		r.BaselineBytes = 0
@@ -63,7 +63,7 @@ func (o *Orchestrator) updateCopy(ctx context.Context, old, staged *registry.Ent
 
 	return o.Servers.WithSizeGuard(ctx, staged, func(ctx context.Context) error {
 		server := staged.CurrentServer()
-		updated, err := o.builder.Update(ctx, build.Update{Config: r.Config, Built: r.Schema, Server: server, Outgrown: outgrown})
+		updated, err := o.builder.Update(ctx, builder.Update{Config: r.Config, Built: r.Schema, Server: server, Outgrown: outgrown})
 		if err != nil {
 			return err
 		}

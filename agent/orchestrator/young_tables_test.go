@@ -3,8 +3,8 @@ package orchestrator_test
 import (
 	"testing"
 
-	"foreshadow/agent/orchestrator/build/dataset"
-	"foreshadow/agent/orchestrator/build/seed"
+	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/agent/orchestrator/builder/seed"
 )
 
 // Purchases have arrived at irregular times for 400 days. For five weeks, each has got two notices within an hour, a

@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/orchestrator/build"
-	"foreshadow/agent/orchestrator/build/fidelity"
+	"foreshadow/agent/orchestrator/builder"
+	"foreshadow/agent/orchestrator/builder/fidelity"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/orchestrator/plan"
@@ -130,7 +130,7 @@ func (run *Run) Finish(ctx context.Context, c plan.InstanceConfig, server *host.
 
 	losses := Losses{Overwritten: report.Overwritten}
 	if c.Backtest.Basis == plan.FromCreationTimes {
-		if losses.Deleted, err = build.DeletedShares(ctx, run.source.Store, time.Time{}); err != nil {
+		if losses.Deleted, err = builder.DeletedShares(ctx, run.source.Store, time.Time{}); err != nil {
 			return nil, err
 		}
 	}

@@ -19,8 +19,8 @@ import (
 	"foreshadow/agent/database"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/build"
-	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/builder"
+	"foreshadow/agent/orchestrator/builder/masking"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/pgtest"
@@ -32,9 +32,9 @@ import (
 // deployed is a primary with real capture, and one instance of it.
 type deployed struct {
 	primary   *pgtest.Server
-	builder   build.Builder
+	builder   builder.Builder
 	instances *orchestrator.Orchestrator
-	job       build.Update
+	job       builder.Update
 	builds    int
 }
 
@@ -73,7 +73,7 @@ func newDeployed(t *testing.T, schema string, exclude ...string) *deployed {
 	requireNoError(t, set.WaitReady(t.Context(), "shop"))
 
 	conn := d.primary.Conn(t, "shop")
-	d.builder = build.Builder{Schema: Schema{m}, Sources: New(Options{Settings: settings, Databases: set, Log: log}).Instance,
+	d.builder = builder.Builder{Schema: Schema{m}, Sources: New(Options{Settings: settings, Databases: set, Log: log}).Instance,
 		Masking: func(ctx context.Context, _ string, o masking.Options) (masking.Plan, error) {
 			return maskEmail(ctx, conn, o)
 		}}
@@ -106,7 +106,7 @@ func (d *deployed) rebuild(t *testing.T) {
 	requireNoError(t, d.instances.Create(t.Context(), c, name, 1))
 	entry, err := d.instances.Registry.LookupReady(name)
 	requireNoError(t, err)
-	d.job = build.Update{Config: c, Built: entry.Record().Schema, Server: entry.CurrentServer()}
+	d.job = builder.Update{Config: c, Built: entry.Record().Schema, Server: entry.CurrentServer()}
 }
 
 func (d *deployed) differences(t *testing.T) string {
@@ -163,7 +163,7 @@ func TestInstanceFollowsDeployments(t *testing.T) {
 		began := time.Now()
 		updated, err := d.builder.Update(t.Context(), d.job)
 		t.Logf("%s: %v, error %v", name, time.Since(began).Round(time.Millisecond), err)
-		needsRebuild := errors.Is(err, build.ErrNeedsRebuild) && strings.Contains(err.Error(), reason)
+		needsRebuild := errors.Is(err, builder.ErrNeedsRebuild) && strings.Contains(err.Error(), reason)
 		if reason == "" && err != nil || reason != "" && !needsRebuild {
 			t.Errorf("%s: error = %v, want %q", name, err, reason)
 		}

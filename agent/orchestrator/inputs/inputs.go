@@ -16,7 +16,7 @@ import (
 	"foreshadow/agent/config"
 	"foreshadow/agent/database"
 	"foreshadow/agent/mirror"
-	"foreshadow/agent/orchestrator/build/planonly"
+	"foreshadow/agent/orchestrator/builder/planonly"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/conninfo"

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"foreshadow/agent/orchestrator/build"
+	"foreshadow/agent/orchestrator/builder"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 	"foreshadow/sql/quote"
@@ -14,14 +14,14 @@ import (
 )
 
 var (
-	_ build.Catalog   = Schema{}
-	_ build.ChangeLog = seedStore{}
+	_ builder.Catalog   = Schema{}
+	_ builder.ChangeLog = seedStore{}
 )
 
 //go:embed migrated.sql
 var migratedSQL string
 
-// WaitCurrent implements build.ChangeLog.
+// WaitCurrent implements builder.ChangeLog.
 func (s seedStore) WaitCurrent(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -35,7 +35,7 @@ func (s seedStore) WaitCurrent(ctx context.Context) bool {
 	return true
 }
 
-// Migrated implements build.ChangeLog.
+// Migrated implements builder.ChangeLog.
 func (s seedStore) Migrated(ctx context.Context, since history.LSN, ledgers []string) ([]string, error) {
 	log, err := s.Source(ctx, history.Ref{Name: "change_log", Unread: []string{"forecast_run", "surprise"}})
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/builder/masking"
 	"foreshadow/sql/history"
 	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"

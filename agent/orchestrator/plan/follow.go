@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 
-	"foreshadow/agent/orchestrator/build/masking"
-	"foreshadow/agent/orchestrator/build/objects"
+	"foreshadow/agent/orchestrator/builder/masking"
+	"foreshadow/agent/orchestrator/builder/objects"
 	"foreshadow/sql/sqlerr"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/builder/masking"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/orchestrator/host/kubernetes"

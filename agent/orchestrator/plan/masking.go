@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/builder/masking"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )

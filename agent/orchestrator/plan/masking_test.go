@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/builder/masking"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/sql/sqlerr"
 )

@@ -3,7 +3,7 @@ package plan
 import (
 	"context"
 
-	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/builder/masking"
 )
 
 // Replan returns the masking plan that an instance's approved mode gives for the current rules and schema.

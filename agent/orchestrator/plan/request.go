@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/builder/masking"
 	"foreshadow/sql/history"
 	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"

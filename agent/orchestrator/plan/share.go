@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"foreshadow/agent/orchestrator/build/seed"
+	"foreshadow/agent/orchestrator/builder/seed"
 	"foreshadow/forecast"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"foreshadow/agent/orchestrator/build/planonly"
-	"foreshadow/agent/orchestrator/build/seed"
+	"foreshadow/agent/orchestrator/builder/planonly"
+	"foreshadow/agent/orchestrator/builder/seed"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/builder/masking"
 	"foreshadow/sql/summary"
 	"foreshadow/sql/units"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/builder/masking"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/lexer"
 )

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"foreshadow/agent/orchestrator/build/planonly"
+	"foreshadow/agent/orchestrator/builder/planonly"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"

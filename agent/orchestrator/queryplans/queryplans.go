@@ -11,8 +11,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/orchestrator/build"
-	"foreshadow/agent/orchestrator/build/planonly"
+	"foreshadow/agent/orchestrator/builder"
+	"foreshadow/agent/orchestrator/builder/planonly"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/orchestrator/plan"
@@ -96,7 +96,7 @@ func examinePlans[T any](ctx context.Context, e *Examiner, of, name string,
 	ordinary := func(ctx context.Context, name string) (*pgx.Conn, error) {
 		return lease.ConnectAs(ctx, inside.Approver, name)
 	}
-	from, err := build.PlannerStatistics(ctx, source, ordinary, name, m)
+	from, err := builder.PlannerStatistics(ctx, source, ordinary, name, m)
 	if err != nil {
 		return nil, err
 	}

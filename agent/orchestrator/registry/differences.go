@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"foreshadow/agent/orchestrator/build/fidelity"
-	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/builder/fidelity"
+	"foreshadow/agent/orchestrator/builder/masking"
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres/ledger"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/orchestrator/build/fidelity"
+	"foreshadow/agent/orchestrator/builder/fidelity"
 	"foreshadow/agent/orchestrator/plan"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"foreshadow/agent/orchestrator/build/fidelity"
-	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/builder/fidelity"
+	"foreshadow/agent/orchestrator/builder/masking"
 	"foreshadow/sql/quote"
 )
 

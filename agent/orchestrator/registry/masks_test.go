@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/builder/masking"
 	"foreshadow/agent/orchestrator/plan"
 )
 

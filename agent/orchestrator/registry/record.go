@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/backtest"
-	"foreshadow/agent/orchestrator/build/fidelity"
-	"foreshadow/agent/orchestrator/build/objects"
+	"foreshadow/agent/orchestrator/builder/fidelity"
+	"foreshadow/agent/orchestrator/builder/objects"
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/cluster/durable"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"foreshadow/agent/orchestrator/build/fidelity"
+	"foreshadow/agent/orchestrator/builder/fidelity"
 	"foreshadow/agent/orchestrator/difference"
 )
 

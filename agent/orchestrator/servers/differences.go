@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"foreshadow/agent/orchestrator/build"
+	"foreshadow/agent/orchestrator/builder"
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/registry"
 )
@@ -14,7 +14,7 @@ import (
 // the agent has seen the primary's latest changes.
 func (s *Servers) Differences(ctx context.Context, r registry.Record, exact bool) (difference.Record, error) {
 	outdated, err := s.Builder.Compare(ctx, r.Config, r.Schema, exact)
-	if errors.Is(err, build.ErrUnconfirmed) {
+	if errors.Is(err, builder.ErrUnconfirmed) {
 		outdated = append(outdated, difference.Difference{Kind: difference.OutdatedSchema,
 			Detail: "could not be compared with the primary's current schema; see foreshadow status"})
 	} else if err != nil {

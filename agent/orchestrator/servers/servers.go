@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/agent/orchestrator/build"
+	"foreshadow/agent/orchestrator/builder"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/host/backend"
 	"foreshadow/agent/orchestrator/plan"
@@ -21,7 +21,7 @@ import (
 type Servers struct {
 	Registry   *registry.Registry
 	Operations *registry.Operations
-	Builder    *build.Builder // compares instances with the primary
+	Builder    *builder.Builder // compares instances with the primary
 	Backends   backend.Set
 	Auxiliary  *backend.Auxiliary
 	AgentHost  host.Host // its disk may also be the primary's

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/orchestrator/build/planonly"
+	"foreshadow/agent/orchestrator/builder/planonly"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/sql/pgquery"

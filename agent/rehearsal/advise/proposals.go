@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"foreshadow/agent/orchestrator/build/planonly"
+	"foreshadow/agent/orchestrator/builder/planonly"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/sql/pgquery"
 	"foreshadow/sql/statement"

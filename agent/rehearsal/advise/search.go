@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"foreshadow/agent/orchestrator/build/planonly"
+	"foreshadow/agent/orchestrator/builder/planonly"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/sql/statement"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/builder/masking"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/forecast"

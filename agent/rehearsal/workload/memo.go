@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"foreshadow/agent/orchestrator/build/masking"
+	"foreshadow/agent/orchestrator/builder/masking"
 )
 
 // Memo holds the parameters and probes of an earlier Replay, by SQL text. It is valid only for the same rows and the same

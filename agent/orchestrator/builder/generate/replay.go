@@ -1,0 +1,311 @@
+package generate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/sql/quote"
+)
+
+// replay describes a table's plan, a support table with the number of copies of each donor in each period. Its columns
+// are rel and tid (the donor), period, shift, at (the time of the copies), copies, before (the number of earlier new
+// rows) and the exposed keys. Children join the plan to find their parents' new rows.
+type replay struct {
+	exposes   []string      // key columns by which other tables find a donor
+	owners    []*foreignKey // the reference whose parent determines a row's copies; several if polymorphic
+	needed    bool          // every owner has a child, so thinning must keep the first
+	tenant    bool          // the rows are tenants, whose children are copied one to one
+	tenantRef *foreignKey   // the reference to a tenant table; always the first owner
+	dated     bool          // copies preserve the donors' spacing in time, by their own or their owner's times
+	periods   int
+	donors    int64 // in the last period; 0 until the table has a plan
+}
+
+func (t *table) expose(name string) {
+	if !slices.Contains(t.exposes, name) {
+		t.exposes = append(t.exposes, name)
+	}
+}
+
+// exposed returns the name that a key column has in the plan.
+func (t *table) exposed(name string) string {
+	return "key_" + strconv.Itoa(slices.Index(t.exposes, name))
+}
+
+// isDonor returns the SQL condition that joins a plan row to its donor t.
+func isDonor(plan string) string {
+	return fmt.Sprintf("%s.tid = t.ctid AND %s.rel = t.tableoid", plan, plan)
+}
+
+// inPlan returns the SQL condition that joins row t to its parent's plan row.
+func (f *foreignKey) inPlan(plan string) string {
+	return f.Join("t", func(name string) string { return plan + "." + f.parent.exposed(name) })
+}
+
+// planReplay writes a table's plan. It uses the table's own times, or else those of the owning parents. Without either,
+// it spreads the rows with the highest keys evenly over time.
+func (p *planner) planReplay(ctx context.Context, t *table) error {
+	if err := p.chooseOwners(ctx, t); err != nil {
+		return err
+	}
+	if err := p.planStandIns(ctx, t); err != nil {
+		return err
+	}
+	if err := p.fitCount(ctx, t); err != nil {
+		return err
+	}
+
+	for {
+		candidates, shares := p.candidates(t)
+		if err := p.writePlan(ctx, t, candidates, shares, t.tenantRef != nil || t.limitsKinds()); err != nil {
+			return err
+		}
+		if err := p.keepFamilies(ctx, t); err != nil {
+			return err
+		}
+
+		query := quote.Fill("SELECT coalesce(sum(copies), 0)::bigint, "+
+			"greatest(1, count(*) FILTER (WHERE period = {period})) FROM {plan}",
+			quote.Fields{"period": t.periods, "plan": t.planName})
+		var planned int64
+		if err := p.db.Scan(ctx, query, &planned, &t.donors); err != nil {
+			return err
+		}
+
+		switch {
+		case planned == t.NewRows:
+			return nil
+		case t.owners != nil: // no parent of a donor has a copy
+			t.owners = nil
+			t.tenantRef = nil
+		case t.shifts != nil: // no copy falls before the horizon
+			t.shifts = nil
+		default:
+			return fmt.Errorf("planned %d new rows instead of %d", planned, t.NewRows)
+		}
+	}
+}
+
+// writePlan replaces a table's plan. If fixed is set, needed rows keep their copy counts even when other rows get more.
+func (p *planner) writePlan(ctx context.Context, t *table, candidates string, shares []float64, fixed bool) error {
+	list := quote.Join(shares, ",", func(share float64) string { return strconv.FormatFloat(share, 'g', 6, 64) })
+	_, name, _ := strings.Cut(t.planName, ".")
+	return p.db.Run(ctx, quote.Fill(sqlFile("plan"), quote.Fields{
+		"plan":       name,
+		"candidates": candidates,
+		"new_rows":   t.NewRows,
+		"shares":     list,
+		"seed":       t.RandomSeed,
+		"fixed":      fixed,
+		"keys":       t.exposedList(t.exposed),
+	}))
+}
+
+// exposedList returns an expression for each exposed column, each with a leading comma.
+func (t *table) exposedList(expression func(name string) string) string {
+	return quote.Join(t.exposes, "", func(name string) string { return ", " + expression(name) })
+}
+
+// candidateQuery holds the SQL from which the query for a table's donors t is assembled.
+type candidateQuery struct {
+	from, joins, order string
+	period, shift, at  string // see replay
+	sameOwner          string // the columns that identify the owner's plan row
+	first              string // true for the first candidate of each owner
+	weekOf             string // an index into shares
+	shares             []float64
+}
+
+// candidates returns the query for the donors in each period, and each week's share of the new rows.
+func (p *planner) candidates(t *table) (query string, shares []float64) {
+	currentJoins, isCurrent := t.joinCurrent()
+	q := candidateQuery{
+		joins:     t.joinOwners() + currentJoins,
+		order:     t.KeyOrder(""),
+		sameOwner: t.ownerColumn("r") + ", " + t.ownerColumn("rel"),
+		weekOf:    "0",
+		shares:    []float64{1},
+	}
+
+	switch {
+	case t.shifts != nil:
+		q.replayWindow(p, t)
+	case t.owners != nil:
+		q.followOwners(t)
+	default:
+		q.spreadNewest(t)
+	}
+
+	needed := t.neededCondition(q.first, isCurrent)
+	owned := t.ownerColumn("copies")
+	if t.followsHeirs() {
+		owned = fmt.Sprintf("coalesce(%s, heir.heirs, CASE WHEN %s IS NOT NULL THEN 0 END)", owned, t.subject.Row("t"))
+	}
+	return quote.Fill(`SELECT row_number() OVER w AS r, t.tableoid AS rel, t.ctid AS tid,
+		{period} AS period, {shift} AS shift, {at} AS at, CASE WHEN {at} > {until} THEN -1 ELSE {week} END AS week,
+		{owned}::float8 AS owned, {needed} AS needed{keys} FROM {from} WINDOW w AS (ORDER BY {order}) ORDER BY {order}`,
+		quote.Fields{
+			"at":     q.at,
+			"order":  q.order,
+			"period": q.period,
+			"shift":  q.shift,
+			"until":  dataset.Timestamp(t.until),
+			"week":   q.weekOf,
+			"owned":  owned,
+			"needed": needed,
+			"keys":   t.exposedList(func(name string) string { return "t." + quote.Ident(name) + " AS " + t.exposed(name) }),
+			"from":   q.from,
+		}), q.shares
+}
+
+func (q *candidateQuery) replayWindow(p *planner, t *table) {
+	t.dated = true
+	t.periods = len(t.shifts)
+	q.period = "s.period"
+	q.shift = "s.shift"
+	q.at = "(" + t.Time.At("t") + " + s.shift)"
+	// Candidates beyond the horizon get no copies, but stay in the plan so that references to them can be cleared.
+	q.from = quote.Fill("{table} t JOIN unnest(ARRAY[{shifts}]) WITH ORDINALITY s(shift, period) ON {at} > {since} "+
+		"AND ({at} <= {until} OR {at} > {horizon}){joins} WHERE {in_window}", quote.Fields{
+		"table":     t,
+		"shifts":    quote.List(t.shifts, dataset.Interval),
+		"at":        q.at,
+		"since":     dataset.Timestamp(t.since),
+		"until":     dataset.Timestamp(t.until),
+		"horizon":   dataset.Timestamp(p.opts.To),
+		"joins":     q.joins,
+		"in_window": t.inWindow(),
+	})
+	if t.expiresByAge { // the rows of earlier periods have expired by then
+		q.from += fmt.Sprintf(" AND s.period = %d", t.periods)
+	}
+
+	q.order = q.at + ", " + q.order
+	q.first = fmt.Sprintf("row_number() OVER (PARTITION BY %s ORDER BY %s) = 1", q.sameOwner, q.order)
+	all := weeklyShares(t.until.Sub(t.since), p.lastWeek(t))
+	if t.windowRows*int64(t.periods) >= 5*int64(len(all)) && !t.limitsKinds() && !t.expiresByAge {
+		q.shares = all
+		q.weekOf = fmt.Sprintf("floor(date_part('epoch', %s - %s) / 604800)::integer", dataset.Timestamp(t.until), q.at)
+	}
+}
+
+func (q *candidateQuery) followOwners(t *table) {
+	t.dated = t.owners[0].parent.dated
+	t.periods = 0
+	for _, f := range t.owners {
+		t.periods = max(t.periods, f.parent.periods)
+	}
+
+	q.period = t.ownerColumn("period")
+	q.shift = t.ownerColumn("shift")
+	q.at = t.ownerColumn("at")
+	q.order = q.sameOwner + ", " + q.order
+	if len(t.owners) > 1 { // the rows of one plan are already numbered in time order
+		q.order = q.at + ", " + q.order
+	}
+	q.first = fmt.Sprintf("(lag(%s) OVER w, lag(%s) OVER w) IS DISTINCT FROM (%s)", t.ownerColumn("r"),
+		t.ownerColumn("rel"), q.sameOwner)
+	q.from = fmt.Sprintf("%s t%s WHERE %s > %s", t, q.joins, q.at, dataset.Timestamp(t.since))
+}
+
+func (q *candidateQuery) spreadNewest(t *table) {
+	t.dated = false
+	t.periods = 1
+	rows := min(t.Rows, t.NewRows)
+	q.period = "1::bigint"
+	q.shift = "interval '0'"
+	q.at = quote.Fill(`({since} + {length} * (({rows}.5 - t."fs$age") / {rows})::float8)`, quote.Fields{
+		"since":  dataset.Timestamp(t.since),
+		"length": dataset.Interval(t.until.Sub(t.since)),
+		"rows":   rows,
+	})
+	newest := t.KeyOrder(" DESC")
+	if t.Time != nil {
+		newest = "t." + t.Time.Ident() + " DESC NULLS LAST, " + newest
+	}
+
+	q.from = quote.Fill(`(SELECT t.tableoid, t.ctid, row_number() OVER (ORDER BY {newest_first}) AS "fs$age"{keys}
+			FROM {table} t) t WHERE t."fs$age" <= {rows}`, quote.Fields{
+		"newest_first": newest,
+		"keys":         t.exposedList(func(name string) string { return "t." + quote.Ident(name) }),
+		"table":        t,
+		"rows":         rows,
+	})
+	q.order = `t."fs$age" DESC`
+}
+
+// neededCondition returns the SQL condition for the donors that thinning removes last.
+func (t *table) neededCondition(isFirstOfOwner, orIsCurrent string) string {
+	needed := "false"
+	if t.needed && t.owners != nil {
+		needed = t.ownerColumn("r") + " IS NOT NULL AND " + isFirstOfOwner
+	}
+	needed += orIsCurrent
+	if t.tenantRef != nil {
+		needed += " OR o0.r IS NOT NULL"
+	}
+	if t.limitsKinds() {
+		needed += " OR " + t.subject.isOnce()
+	}
+	return needed
+}
+
+// joinOwners returns the joins of a donor t with the plans of its owners.
+func (t *table) joinOwners() string {
+	var joins strings.Builder
+	for i, f := range t.owners {
+		owner := fmt.Sprintf("o%d", i)
+		fmt.Fprintf(&joins, " LEFT JOIN %s %s ON %s", f.parentPlan(), owner, f.inPlan(owner))
+		if t.shifts != nil {
+			fmt.Fprintf(&joins, " AND %s.shift = s.shift", owner)
+		}
+	}
+	if t.followsHeirs() {
+		joins.WriteString(t.subject.joinHeir("t", "s.shift", "0"))
+	}
+	return joins.String()
+}
+
+// ownerColumn returns SQL for a column of the plan of a donor's owner.
+func (t *table) ownerColumn(name string) string {
+	if len(t.owners) == 1 {
+		return "o0." + name
+	}
+	parts := []string{"NULL"}
+	for i := range t.owners {
+		parts = append(parts, fmt.Sprintf("o%d.%s", i, name))
+	}
+	return "coalesce(" + strings.Join(parts, ", ") + ")"
+}
+
+// keepFamilies replans a self-referencing table so that a row and its descendants, such as a question and its answers,
+// get the same number of copies.
+func (p *planner) keepFamilies(ctx context.Context, t *table) error {
+	var ups []string
+	var joins strings.Builder
+	for i, f := range t.fks {
+		if f.parent == t && !f.frozen {
+			parent := fmt.Sprintf("p%d", i)
+			ups = append(ups, fmt.Sprintf("CASE WHEN %s.r < c.r THEN %s.r END", parent, parent))
+			fmt.Fprintf(&joins, " LEFT JOIN %s %s ON %s AND %s.period = c.period", t.planName, parent, f.inPlan(parent), parent)
+		}
+	}
+	if ups == nil {
+		return nil
+	}
+
+	families := quote.Fill(sqlFile("families"), quote.Fields{
+		"plan":     t.planName,
+		"table":    t,
+		"is_donor": isDonor("c"),
+		"parents":  strings.Join(ups, ", "),
+		"joins":    joins.String(),
+		"seed":     t.RandomSeed,
+		"keys":     t.exposedList(func(name string) string { return "c." + t.exposed(name) }),
+	})
+	return p.writePlan(ctx, t, families, []float64{1}, true)
+}

@@ -1,0 +1,70 @@
+package generate
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/agent/postgres/ledger"
+)
+
+// SetTargets sets each table's target.
+func (g *Generator) SetTargets(context.Context) error {
+	for _, t := range g.schema.tables {
+		t.Target = -1
+		if n, ok := g.schema.Projected(g.opts.Targets, t.Table); ok && !t.listsMigrations() {
+			t.Target = n
+		}
+		t.FullRows = t.TotalRows
+		if t.Sampled && t.Target >= 0 { // the sample's share of the projection
+			t.FullRows = t.Target
+			t.Target = int64(math.Round(float64(t.Target) * float64(t.Rows) / float64(max(1, t.TotalRows))))
+		}
+		if g.schema.Secured && t.Target >= 0 && t.Target < t.Rows {
+			g.db.Notef(t, "not shrunk to %d rows, because under row security a row can hide others", t.Target)
+			t.Target = t.Rows
+		}
+		t.Estimate.Loaded = t.Rows
+		t.Estimate.Final = max(t.Rows, t.Target)
+	}
+	g.db.Progress.Estimate()
+	return nil
+}
+
+// listsMigrations reports whether a migration tool owns the table. Other rows would make it skip or repeat migrations.
+func (t *table) listsMigrations() bool {
+	var names, texts []string
+	for _, c := range t.Columns {
+		names = append(names, c.Name)
+	}
+	for _, c := range dataset.Filter(t.Columns, (*dataset.Column).IsText) {
+		texts = append(texts, c.Name)
+	}
+	describes := func(name string) bool { return ledger.Describes(t.Name, name, texts) }
+	return ledger.IsToolTable(t.Name, names...) || slices.ContainsFunc(names, describes)
+}
+
+// countNewRows sets the number of a table's new rows. Those of its parents must be set.
+func (p *planner) countNewRows(t *table) {
+	t.NewRows = max(0, t.Target-t.Rows)
+	if t.expiresByAge {
+		t.NewRows = max(t.NewRows, t.renewed)
+	}
+	if f := t.inheritance(); f != nil && f.parent.NewRows > 0 && t.Rows > 0 && !t.Moved {
+		t.NewRows = max(t.NewRows, 1) // fitCount finds the number
+	}
+	if t.NewRows == 0 && t.Time == nil && !t.Expires() && !p.opts.ExactTargets {
+		t.followPolymorphicParents()
+	}
+
+	switch {
+	case t.NewRows == 0:
+	case t.Rows == 0:
+		p.db.Notef(t, "not grown: the table is empty")
+		t.NewRows = 0
+	case slices.ContainsFunc(t.Exclusions, func(k *dataset.Key) bool { return t.rangeOf(k) == nil }):
+		p.db.Notef(t, "not grown: it has an exclusion constraint without a range")
+		t.NewRows = 0
+	}
+}

@@ -1,0 +1,150 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/agent/orchestrator/builder/fidelity"
+	"foreshadow/sql/quote"
+	"foreshadow/sql/references"
+	"foreshadow/sql/types"
+)
+
+// tableNames holds the tables with a single-column primary key.
+type tableNames = references.Tables[dataset.Table]
+
+func referable(sh *dataset.Schema) tableNames {
+	names := tableNames{}
+	for _, t := range sh.Tables {
+		if t.PrimaryKey() != nil && t.Rows > 0 {
+			names.Add(t.Schema, t.Name, t)
+		}
+	}
+	return names
+}
+
+// inferReferences adds undeclared foreign keys, which are common with ORMs. The column name suggests the parent, and
+// the rows must confirm it.
+func (in Inspector) inferReferences(ctx context.Context, t *dataset.Table) error {
+	for _, c := range t.Columns {
+		noun := references.Noun(c.Name)
+		if c.Name == "object_pk" { // also common in Django
+			noun = "object"
+		}
+		if noun == "" || c.Generated || t.Reference(c.Name) != nil {
+			continue
+		}
+
+		guesses, err := in.polymorphic(ctx, t, noun)
+		if err != nil {
+			return err
+		}
+		if guesses == nil {
+			app, _, _ := strings.Cut(t.Name, "_") // Django prefixes the tables of an application
+			parent := cmp.Or(in.names.Parent(t.Schema, t.Name, noun), in.names.Find(t.Schema, app+"_"+noun))
+			guesses = []*dataset.ForeignKey{{Parent: parent}}
+		}
+		for _, f := range guesses {
+			f.OnlyTag = len(guesses) == 1
+			if err := in.confirm(ctx, t, c, f); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// polymorphic returns a reference for each table that a type column names: noun_type in Rails and Laravel, and
+// content_type_id in Django. It returns nil if the table has no such column.
+func (in Inspector) polymorphic(ctx context.Context, t *dataset.Table, noun string) ([]*dataset.ForeignKey, error) {
+	var tag, query string
+	for _, c := range t.Columns {
+		f := t.Reference(c.Name)
+		if references.IsTypeColumn(c.Name, noun) && (c.IsText() || c.Enum) {
+			tag = c.Name
+			query = fmt.Sprintf("SELECT DISTINCT %s::text, %s::text FROM %s WHERE %s IS NOT NULL", c, c, t.Sample(), c)
+		} else if c == contentType(t, noun) {
+			tag = c.Name
+			query = quote.Fill("SELECT DISTINCT t.{tag}::text, concat(p.app_label, '_', p.model) FROM {sample} "+
+				"JOIN {content_types} p ON {refers}",
+				quote.Fields{"tag": c, "sample": t.Sample(), "content_types": f.Parent, "refers": f.On("p", "t")})
+		}
+	}
+	if tag == "" {
+		return nil, nil
+	}
+
+	guesses := []*dataset.ForeignKey{}
+	var value, class string
+	err := in.DB.EachRow(ctx, query+" ORDER BY 1 LIMIT 50", []any{&value, &class}, func() {
+		guesses = append(guesses, &dataset.ForeignKey{Parent: in.names.Find(t.Schema, class), Tag: tag, TagValue: value})
+	})
+	return guesses, err
+}
+
+// contentType returns the column that holds Django's content type for a noun such as object or target_object, or nil.
+func contentType(t *dataset.Table, noun string) *dataset.Column {
+	prefix, ok := strings.CutSuffix(noun, "object")
+	if !ok {
+		return nil
+	}
+
+	candidates := dataset.Filter(t.Columns, func(c *dataset.Column) bool {
+		f := t.Reference(c.Name)
+		return f != nil && f.Parent.Column("app_label") != nil && f.Parent.Column("model") != nil
+	})
+	for _, name := range []string{"base_content_type", "content_type", ""} {
+		if c := dataset.Find(candidates,
+			func(c *dataset.Column) bool { return strings.HasPrefix(c.Name, prefix+name) }); c != nil {
+			return c
+		}
+	}
+	return nil
+}
+
+// confirm adds a guessed reference if at least 90% of its values are keys of the parent.
+func (in Inspector) confirm(ctx context.Context, t *dataset.Table, c *dataset.Column, f *dataset.ForeignKey) error {
+	if f.Parent == nil {
+		return nil
+	}
+
+	k := f.Parent.PrimaryKey()
+	f.AsText = c.Is(types.Text, types.Varchar) && (k.IsInteger() || k.Is(types.UUID))
+	sameType := k.Base == c.Base || (k.IsInteger() && c.IsInteger()) || (k.IsText() && c.IsText())
+	canHoldKey := sameType || f.AsText
+	if k == c || !canHoldKey {
+		return nil
+	}
+
+	f.Name = c.Name
+	f.Inferred = true
+	f.Columns = []string{c.Name}
+	f.RefColumns = []string{k.Name}
+	query := quote.Fill(`SELECT coalesce(avg((p.{key} IS NOT NULL)::integer), 0)::float8
+		FROM (SELECT DISTINCT t.{column} FROM {sample} WHERE t.{column}::text NOT IN ('0', ''){and_tagged}) s
+		LEFT JOIN {parent} p ON {refers}`, quote.Fields{
+		"key":        k,
+		"column":     c,
+		"sample":     t.SampleOf(f),
+		"and_tagged": f.Tagged("t"),
+		"parent":     f.Parent,
+		"refers":     f.Untagged().On("p", "s"),
+	})
+	var found float64 // applications use 0 or '' for no parent
+	if err := in.DB.Scan(ctx, query, &found); err != nil {
+		return err
+	}
+
+	enough := 0.9
+	if f.Parent.Sampled { // a sample does not follow undeclared references
+		enough = 0.5 * float64(f.Parent.SourceRows) / float64(f.Parent.TotalRows)
+	}
+	if found >= enough {
+		t.ForeignKeys = append(t.ForeignKeys, f)
+		in.DB.Reportf(t, fidelity.CheckInferred, "%s refers to %s", c.Name, f.Parent.Label())
+	}
+	return nil
+}
