@@ -27,7 +27,7 @@ var systems = []system{
 	{"shared", "", []string{
 		`cluster/durable cluster/kernel cluster/pace cluster/person cluster/signature cluster/textfile deploy
 		deploy/evidence deploy/sql forecast pgwire/auth sql/ast sql/numeric sql/quote sql/result sql/sqlerr`,
-		`sql/references sql/types`,
+		`sql/keyform sql/references sql/types`,
 		`cluster/state forecast/series pgwire/charset sql/history sql/lexer sql/session sql/units`,
 		`agent/shadow/change pgwire/encode sql/catalog sql/parameter sql/pgquery sql/summary`,
 		`sql/online sql/parse sql/statement`,
@@ -74,7 +74,7 @@ var systems = []system{
 		`agent/orchestrator/builder/fidelity`,
 		`agent/orchestrator/builder/dataset`,
 		`agent/orchestrator/builder/inspect agent/orchestrator/builder/placeholder`,
-		`agent/orchestrator/builder/generate`,
+		`agent/orchestrator/builder/generate agent/orchestrator/builder/invariants`,
 		`agent/orchestrator/builder/masking agent/orchestrator/builder/planonly agent/orchestrator/builder/seed`,
 	}},
 	// Rehearsals get their servers through an interface, so they do not depend on the orchestrator.
@@ -123,6 +123,7 @@ var systems = []system{
 
 // testOnly lists the packages that only tests may import. They may import any package.
 var testOnly = strings.Fields(`agent/e2e agent/e2e/doctest agent/orchestrator/host/hosttest
+	agent/orchestrator/builder/seed/seedtest
 	agent/orchestrator/host/kubernetes/kubetest agent/postgres/pgtest cluster/kernel/kerneltest cluster/pace/pacetest
 	agent/shadow/objectstore/storetest cluster/signature/signtest deploy/helm forecast/forecasttest pgwire/wiretest`)
 
@@ -284,7 +285,7 @@ func TestSQLFilesMatchTheirUses(t *testing.T) {
 	call := regexp.MustCompile(`sqlFile\("(.*?)"\)`)
 	for _, dir := range []string{"mirror", "postgres/catalog", "orchestrator/builder/seed", "predict/sampler",
 		"orchestrator/builder/inspect", "orchestrator/builder/generate", "orchestrator/builder/placeholder",
-		"rehearsal/drill", "rehearsal/release"} {
+		"orchestrator/builder/invariants", "rehearsal/drill", "rehearsal/release"} {
 		var used []string
 		sources, _ := filepath.Glob(dir + "/*.go")
 		for _, path := range sources {

@@ -93,3 +93,18 @@ type PartitionRange struct {
 	TopLevel               bool // the parent is not itself a partition
 	From, Until            float64
 }
+
+// PartitionOutlook describes the time partitions of a table, and those that would follow. Names and bounds are SQL.
+type PartitionOutlook struct {
+	Table, Last string
+	Partitions  int
+	End         time.Time     // of the last partition
+	Width       time.Duration // of the last partition
+	Next        []NextPartition
+
+	Partman, Scheduled, HasEmptyDefault bool
+	Retention                           time.Duration // 0 unless a job appears to drop old partitions
+}
+
+// NextPartition is a range partition that does not exist yet.
+type NextPartition struct{ Name, From, To string }

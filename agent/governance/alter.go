@@ -62,5 +62,8 @@ func (e *Executor) alterInstance(ctx context.Context, r state.Request) (string, 
 			return "", err
 		}
 	}
-	return "altered", e.o.Instances.Alter(ctx, r.Target.Name, *alteration, r.Hash)
+	if err := e.o.Instances.Alter(ctx, r.Target.Name, *alteration, r.Hash); err != nil || alteration.Build == nil {
+		return "altered", err
+	}
+	return "altered" + e.caveats(r.Target.Name), nil
 }

@@ -135,7 +135,7 @@ func (e *Executor) createInstance(ctx context.Context, r state.Request) (string,
 	if err := e.build(ctx, p, r); err != nil {
 		return "", err
 	}
-	ready := fmt.Sprintf("predictive instance %s is ready", p.Name)
+	ready := fmt.Sprintf("predictive instance %s is ready", p.Name) + e.caveats(p.Name)
 	if p.Apply != nil {
 		report, err := e.test(ctx, p, r.Proposer)
 		if err != nil {
@@ -149,6 +149,18 @@ func (e *Executor) createInstance(ctx context.Context, r state.Request) (string,
 		}
 	}
 	return ready, nil
+}
+
+// caveats returns what is wrong with a built instance, in parentheses and after a space, or "".
+func (e *Executor) caveats(name string) string {
+	entry, err := e.o.Instances.Registry.LookupReady(name)
+	if err != nil {
+		return "" // it has been dropped meanwhile
+	}
+	if record := entry.Record(); record.Caveats() != "" {
+		return " (" + record.Caveats() + ")"
+	}
+	return ""
 }
 
 // testRelease builds a temporary instance, runs a test on it, and drops it.

@@ -2,19 +2,14 @@ package orchestrator_test
 
 import (
 	"context"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
-	"math"
-	"math/big"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -22,6 +17,7 @@ import (
 
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/builder/planonly"
+	"foreshadow/agent/orchestrator/builder/seed/seedtest"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
@@ -30,7 +26,6 @@ import (
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
-	"foreshadow/sql/types"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -94,32 +89,13 @@ func (p *primary) VolumesFrom(context.Context, time.Time, time.Time, bool, map[s
 func (p *primary) Properties(string) restore.Database { return p.own }
 
 func (p *primary) SchemaDump(ctx context.Context, _ string) (roles, pre, post string, err error) {
-	files := map[string][]string{"roles": {"--roles-only", "--no-role-passwords"},
-		"pre": {"--section=pre-data", p.db}, "post": {"--section=post-data", p.db}}
-	for name, args := range files {
-		tool := "pg_dump"
-		if name == "roles" {
-			tool = "pg_dumpall"
-		}
-		out, err := p.Command(ctx, tool, args...).Output()
-		if err != nil {
-			return "", "", "", err
-		}
-		if err := os.WriteFile(filepath.Join(p.dir, name+".sql"), out, 0o600); err != nil {
-			return "", "", "", err
-		}
-	}
-	return filepath.Join(p.dir, "roles.sql"), filepath.Join(p.dir, "pre.sql"), filepath.Join(p.dir, "post.sql"), nil
+	return p.tables().Dump(ctx, p.dir)
 }
 
+func (p *primary) tables() seedtest.Source { return seedtest.Source{Server: p.Server, Database: p.db} }
+
 func (p *primary) Relations(context.Context, history.LSN) ([]change.Relation, error) {
-	var out []change.Relation
-	for _, r := range p.Query(p.t, p.db, `SELECT c.oid, nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-		WHERE relkind = 'r' AND nspname NOT LIKE 'pg\_%' AND nspname <> 'information_schema' ORDER BY 1`) {
-		oid, _ := new(big.Int).SetString(r[0], 10)
-		out = append(out, change.Relation{OID: uint32(oid.Int64()), Schema: r[1], Name: r[2]})
-	}
-	return out, nil
+	return p.tables().Tables(p.t), nil
 }
 
 func (p *primary) Series(context.Context, forecast.SeriesFilter) ([]forecast.Series, error) {
@@ -169,117 +145,11 @@ func (p *primary) Subset(ctx context.Context, oid uint32, _ history.LSN, part hi
 	return p.rows(ctx, oid, " t"+where)
 }
 
-// rows reads a table in PostgreSQL's text form and makes batches of it as the shadow does.
 func (p *primary) rows(ctx context.Context, oid uint32, where string) (result.Rows, error) {
 	if p.before != nil {
 		p.before(ctx)
 	}
-	conn, err := pgx.Connect(ctx, p.DSN(postgres.Superuser, p.db))
-	if err != nil {
-		return nil, err
-	}
-	var name string
-	if err := conn.QueryRow(ctx, "SELECT $1::oid::regclass::text", oid).Scan(&name); err != nil {
-		return nil, err
-	}
-	rows, err := conn.Query(ctx, "SELECT * FROM ONLY "+name+where, pgx.QueryResultFormats{pgx.TextFormatCode})
-	if err != nil {
-		return nil, err
-	}
-	out := &sqlRows{conn: conn, rows: rows}
-	for _, f := range rows.FieldDescriptions() {
-		out.fields = append(out.fields, result.Field{Name: f.Name, TypeOID: f.DataTypeOID, TypMod: f.TypeModifier,
-			TypeSize: f.DataTypeSize})
-	}
-	return out, nil
-}
-
-// sqlRows are rows of a query as batches.
-type sqlRows struct {
-	conn   *pgx.Conn
-	rows   pgx.Rows
-	fields []result.Field
-	once   sync.Once
-}
-
-func (r *sqlRows) Fields() []result.Field { return r.fields }
-func (r *sqlRows) Tag() string            { return "" }
-func (r *sqlRows) Close() error {
-	r.once.Do(func() { r.rows.Close(); _ = r.conn.Close(context.Background()) })
-	return nil
-}
-
-func (r *sqlRows) Next(context.Context) (*result.Batch, error) {
-	b := &result.Batch{Columns: make([]result.Column, len(r.fields))}
-	for i, f := range r.fields {
-		t := types.Of(f.TypeOID, f.TypMod)
-		b.Columns[i].Kind = t.Kind
-		if t.Kind == result.Decimal {
-			_, b.Columns[i].Scale, _ = types.Precision(f.TypMod)
-		}
-	}
-
-	for b.Len < 1000 && r.rows.Next() {
-		for i, v := range r.rows.RawValues() {
-			c := &b.Columns[i]
-			c.Nulls = append(c.Nulls, v == nil)
-			add(c, string(v))
-		}
-		b.Len++
-	}
-	if err := r.rows.Err(); err != nil {
-		return nil, err
-	}
-	if b.Len == 0 {
-		return nil, io.EOF
-	}
-	return b, nil
-}
-
-// add parses one value of the kinds that the tests use; a NULL comes as an empty text.
-func add(c *result.Column, v string) {
-	since := func(layout string) int64 {
-		at, _ := time.Parse(layout, v)
-		return at.Sub(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)).Microseconds()
-	}
-	number := func() int64 {
-		n, _ := new(big.Int).SetString(strings.ReplaceAll("0"+v, "0-", "-"), 10)
-		return n.Int64()
-	}
-
-	switch c.Kind {
-	case result.Bool:
-		c.Ints = append(c.Ints, map[string]int64{"t": 1}[v])
-	case result.Int:
-		c.Ints = append(c.Ints, number())
-	case result.Float:
-		f, _, err := big.ParseFloat(v, 10, 53, big.ToNearestEven)
-		if err != nil {
-			c.Floats = append(c.Floats, math.NaN())
-			return
-		}
-		x, _ := f.Float64()
-		c.Floats = append(c.Floats, x)
-	case result.Decimal:
-		v = strings.Replace(v, ".", "", 1)
-		c.Ints = append(c.Ints, number())
-	case result.Date:
-		c.Ints = append(c.Ints, since("2006-01-02")/86_400_000_000)
-	case result.Timestamp:
-		layout := "2006-01-02 15:04:05.999999"
-		if strings.Contains(v, "+") {
-			layout += "-07"
-		}
-		c.Ints = append(c.Ints, since(layout))
-	case result.Bytea:
-		raw, _ := hex.DecodeString(strings.TrimPrefix(v, `\x`))
-		c.Bytes = append(c.Bytes, raw)
-	case result.UUID:
-		raw, _ := hex.DecodeString(strings.ReplaceAll(v, "-", ""))
-		c.Bytes = append(c.Bytes, raw)
-	default:
-		c.Bytes = append(c.Bytes, []byte(v))
-	}
+	return p.tables().Read(ctx, oid, where)
 }
 
 // source is all that an instance is made from.

@@ -1,7 +1,6 @@
 package orchestrator_test
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -14,35 +13,8 @@ import (
 	"foreshadow/agent/orchestrator/builder/dataset"
 	"foreshadow/agent/orchestrator/builder/fidelity"
 	"foreshadow/agent/orchestrator/builder/seed"
-	"foreshadow/agent/postgres"
-
-	"github.com/jackc/pgx/v5"
+	"foreshadow/agent/orchestrator/builder/seed/seedtest"
 )
-
-// bare is a server on which seeds are built without an instance around them.
-type bare struct{ *primary }
-
-func (b bare) Connect(ctx context.Context, database string) (*pgx.Conn, error) {
-	return pgx.Connect(ctx, b.DSN(postgres.Superuser, database))
-}
-
-func (b bare) ConnectToFill(ctx context.Context, database string) (*pgx.Conn, error) {
-	return pgx.Connect(ctx, b.DSN(postgres.Superuser, database)+" session_replication_role=replica")
-}
-
-func (b bare) Load(ctx context.Context, database, path string, _ bool) error {
-	cmd := b.Command(ctx, "psql", "-X", "-q", "-v", "ON_ERROR_STOP=1", "-d", database, "-f", "-")
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	cmd.Stdin = f
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%w: %s", err, out)
-	}
-	return nil
-}
 
 // randomTable is one table of a random schema.
 type randomTable struct {
@@ -176,7 +148,7 @@ func buildRandom(t *testing.T, p *primary, name, sql string, tables []*randomTab
 	}
 	database := name + "_built"
 	p.CreateDatabase(t, database)
-	if err := (bare{p}).Load(ctx, database, pre, true); err != nil {
+	if err := (seedtest.Server{Server: p.Server}).Load(ctx, database, pre); err != nil {
 		return err
 	}
 
@@ -189,7 +161,7 @@ func buildRandom(t *testing.T, p *primary, name, sql string, tables []*randomTab
 		targets["public."+x.name] = int64(x.target)
 	}
 
-	report, err := seed.Build(ctx, seed.Options{Server: bare{p}, Database: database, Post: post, Relations: relations,
+	report, err := seed.Build(ctx, seed.Options{Server: seedtest.Server{Server: p.Server}, Database: database, Post: post, Relations: relations,
 		Store: source, RandomSeed: 1,
 		Projection: dataset.Projection{Targets: targets,
 			From: now, To: now.Add(90 * 24 * time.Hour)}})

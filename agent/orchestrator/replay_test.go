@@ -106,27 +106,12 @@ func TestInstanceContinuesTheRecentPast(t *testing.T) {
 }
 
 // buildSeed builds a database from a primary, without an instance around it.
-func buildSeed(t *testing.T, p *primary, database string, o seed.Options) (report fidelity.Report) {
+func buildSeed(t *testing.T, p *primary, database string, o seed.Options) fidelity.Report {
 	t.Helper()
-	_, pre, post, err := p.SchemaDump(within(t), "")
-	if err == nil && o.Relations == nil {
-		o.Relations, err = p.Relations(within(t), 0)
-	}
-	p.CreateDatabase(t, database)
-	if err == nil {
-		err = bare{p}.Load(within(t), database, pre, true)
-	}
-	o.Server, o.Database, o.Post = bare{p}, database, post
 	if o.Store == nil {
 		o.Store = p
 	}
-	if err == nil {
-		report, err = seed.Build(within(t), o)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return report
+	return p.tables().Build(within(t), t, database, o)
 }
 
 // Growing and rewinding neither join tenants, nor invent values, nor grant access.

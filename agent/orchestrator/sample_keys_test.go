@@ -12,6 +12,7 @@ import (
 	"foreshadow/agent/orchestrator/builder/dataset"
 	"foreshadow/agent/orchestrator/builder/fidelity"
 	"foreshadow/agent/orchestrator/builder/seed"
+	"foreshadow/agent/orchestrator/builder/seed/seedtest"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
@@ -46,11 +47,11 @@ func TestSampleFromTheShadowFollowsKeysOfEveryType(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.CreateDatabase(t, "part")
-	if err := (bare{p}).Load(within(t), "part", filepath.Clean(pre), true); err != nil {
+	if err := (seedtest.Server{Server: p.Server}).Load(within(t), "part", filepath.Clean(pre)); err != nil {
 		t.Fatal(err)
 	}
 
-	report, err := seed.Build(within(t), seed.Options{Server: bare{p}, Database: "part", Post: post,
+	report, err := seed.Build(within(t), seed.Options{Server: seedtest.Server{Server: p.Server}, Database: "part", Post: post,
 		Relations: store.Readable(), Store: store, Share: 0.1, RandomSeed: 1,
 		Projection: dataset.Projection{From: now, To: now.Add(90 * day)}})
 	if err != nil {

@@ -31,6 +31,12 @@ func Noun(column string) string {
 // IsTypeColumn reports whether a column names the table of a polymorphic reference, as in Rails and Laravel.
 func IsTypeColumn(column, noun string) bool { return simplified(column) == simplified(noun)+"type" }
 
+// MayName reports whether a table's name contains the last word of a noun, as page_revisions does for latest_revision.
+func MayName(table, noun string) bool {
+	words := nameWord.FindAllString(noun, -1)
+	return len(words) > 0 && strings.Contains(simplified(table), strings.TrimSuffix(simplified(words[len(words)-1]), "y"))
+}
+
 // NamesHierarchy reports whether a column's name suggests that it refers to its own table.
 func NamesHierarchy(column string) bool { return hierarchy.MatchString(column) }
 

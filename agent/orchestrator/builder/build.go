@@ -121,6 +121,7 @@ func (builder Builder) Run(ctx context.Context, job Job) (report fidelity.Report
 		report.Omit(n.Object, n.Text)
 	}
 	report.SummarizeOmissions()
+	report.SummarizeWarnings()
 	for _, policy := range b.deniedPolicies {
 		report.Note(policy, "lets no row through: it depends on masked values")
 	}

@@ -18,6 +18,8 @@ type measurements struct {
 	counters map[string]int64
 	deleted  map[string]float64
 	storage  map[string]seed.Storage
+
+	maintained []seed.Maintenance
 }
 
 // startMeasurements reads the measurements in the background, while the build restores the schema.
@@ -47,6 +49,9 @@ func (b *build) readMeasurements(ctx context.Context) (m measurements, err error
 		return m, err
 	}
 	if m.deleted, err = DeletedShares(ctx, source.Store, until); err != nil {
+		return m, err
+	}
+	if m.maintained, err = b.maintainedPartitions(ctx, source); err != nil {
 		return m, err
 	}
 	m.storage, err = b.storage(ctx, source)

@@ -65,7 +65,8 @@ func (b *build) loadRows(ctx context.Context) (report fidelity.Report, err error
 		Store: maskStore(b.masker, source.Store, relations), LSN: lsn, Share: c.DataSeed.Share, Counters: measured.counters,
 		Projection: projection, Expected: expected, Deleted: measured.deleted, Storage: measured.storage,
 		RandomSeed: c.DataSeed.RandomSeed, TimedPolicies: b.timedPolicies, LSNAt: source.Store.LSNAt, Excluded: source.Excluded,
-		Jobs: inside.BuildJobs(c.InstanceSize.Settings, c.InstanceSize.Memory), Timing: &b.timing,
+		Maintained: measured.maintained,
+		Jobs:       inside.BuildJobs(c.InstanceSize.Settings, c.InstanceSize.Memory), Timing: &b.timing,
 		Progress: func(phase, object string, done, total int64) { b.Progress.Step(phase, done, total, "rows", object) },
 	})
 	if err != nil {

@@ -18,8 +18,9 @@ const (
 	Excluded       Kind = "excluded"        // source.exclude keeps the column's values or the table's rows out
 	Masked         Kind = "masked"
 	Generated      Kind = "generated rows"
-	Omitted        Kind = "omitted"   // the object is missing in whole or in part
-	NotGrown       Kind = "not grown" // the table has fewer rows than it has now, or will have at the horizon
+	Omitted        Kind = "omitted"     // the object is missing in whole or in part
+	NotGrown       Kind = "not grown"   // the table has fewer rows than it has now, or will have at the horizon
+	BrokenRule     Kind = "broken rule" // generated values of the column break a rule that the real rows obey
 )
 
 // Difference is one way in which an instance differs from the primary.
@@ -53,6 +54,9 @@ func (d Difference) LacksAllRows() bool {
 // LacksRows reports whether a table is known to be too small.
 func (d Difference) LacksRows() bool { return d.LacksAllRows() || d.Rows < d.FullRows }
 
+// HidesValues reports whether a column's real values are missing or changed.
+func (d Difference) HidesValues() bool { return d.Column != "" && d.Kind != BrokenRule }
+
 // Remedy says how to get a verdict that does not depend on the difference.
 func (d Difference) Remedy() string { return remedies[d.Kind] }
 
@@ -62,6 +66,7 @@ var remedies = map[Kind]string{
 	Excluded:       "Check this on a restored backup, or mask the data instead of excluding it.",
 	Masked:         "Check the real values with a query, or use an instance without this mask.",
 	Generated:      "Use an instance without a horizon.",
+	BrokenRule:     "Use an instance without a horizon.",
 	Omitted:        "See foreshadow.instance_reports for the reason, and refresh the instance after removing it.",
 	NotGrown:       "Run ALTER PREDICTIVE INSTANCE ... REFRESH, or set the table's size with the parameter volume.",
 }

@@ -21,6 +21,7 @@ import (
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/predict"
+	"foreshadow/agent/predict/findings"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/change"
@@ -58,11 +59,27 @@ func (p *Provider) Instance(name string) (plan.Source, error) {
 		return plan.Source{}, err
 	}
 	statistics := func(ctx context.Context) (planonly.Statistics, error) { return p.statistics(ctx, name) }
-	return plan.Source{Predictor: capturedForecasts{d.Predictor}, Store: seedStore{d.Shadow, d.Ingest},
+	outlook := func(ctx context.Context, key string, period time.Duration) (forecast.PartitionOutlook, error) {
+		return p.partitionOutlook(ctx, name, key, period)
+	}
+	return plan.Source{PartitionOutlook: outlook, Predictor: capturedForecasts{d.Predictor}, Store: seedStore{d.Shadow, d.Ingest},
 		SystemID: p.o.Databases.SystemID(), Excluded: d.Excluded(), RenewLoad: d.Predictor.RenewLoad,
 		CreationTimes: d.Predictor.CreationTimes(),
 		RowCounts:     func(ctx context.Context) (map[string]int64, error) { return p.counter.count(ctx, d) },
 		Partitions:    d.Sampler.Partitions(), References: d.Sampler.References(), Statistics: statistics}, nil
+}
+
+func (p *Provider) partitionOutlook(ctx context.Context, name, key string, period time.Duration) (forecast.PartitionOutlook, error) {
+	source, err := database.CaptureOptions(p.o.Settings, name)
+	if err != nil {
+		return forecast.PartitionOutlook{}, err
+	}
+	db, err := findings.Connect(ctx, source.DSN)
+	if err != nil {
+		return forecast.PartitionOutlook{}, err
+	}
+	defer db.Close()
+	return findings.PartitionOutlook(ctx, db, key, period)
 }
 
 // capturedForecasts leaves out the excluded tables, which are empty in an instance and need no space there.

@@ -47,14 +47,18 @@ func (g *Registry) List() []Instance {
 	return out
 }
 
-// fullMessage returns the message, followed by what the instance lacks.
-func (r *Record) fullMessage() string {
+// fullMessage returns the message, followed by the caveats.
+func (r *Record) fullMessage() string { return strings.Trim(r.Message+"; "+r.Caveats(), "; ") }
+
+// Caveats says what the instance lacks, and what is wrong with its generated rows. It is empty if nothing is.
+func (r *Record) Caveats() string {
+	var caveats []string
 	for _, row := range r.Report {
-		if row.CheckName == fidelity.CheckComplete {
-			return strings.TrimPrefix(r.Message+"; "+row.Result, "; ")
+		if row.CheckName == fidelity.CheckComplete || row.CheckName == fidelity.CheckWarnings {
+			caveats = append(caveats, row.Result)
 		}
 	}
-	return r.Message
+	return strings.Join(caveats, "; ")
 }
 
 // Reports returns the fidelity reports of all instances, sorted by name.

@@ -29,8 +29,9 @@ const Superseded = "superseded"
 
 // recordFormat is the version of new records. Those of version 1 have no Format, and none of the fields from Server on.
 // Version 3 adds MaskRequests and Config.Excluded. Version 4 adds Schema, Differences, Config.Follow and Config.Replace.
-// Version 5 adds Config.NotGrowing and Config.ShortHistory.
-const recordFormat = 5
+// Version 5 adds Config.NotGrowing and Config.ShortHistory. Version 6 adds broken rules to Differences, the warnings to
+// Report, and the history tables of unknown tools to Schema.
+const recordFormat = 6
 
 // Record is what is stored about an instance or a named copy.
 type Record struct {

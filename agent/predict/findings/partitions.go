@@ -2,7 +2,9 @@ package findings
 
 import (
 	"context"
+	"time"
 
+	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/forecast"
 	"foreshadow/forecast/limits"
 )
@@ -17,12 +19,15 @@ type partitions struct {
 	Ranges, ForeignKeys                  []string
 	Default                              string
 	DefaultBytes                         float64
-	Next                                 []struct{ Name, From, To string }
+	Next                                 []forecast.NextPartition
 	From, To                             string
 
 	StepDays, NoticeDays float64 // the width of a partition, and how early its end is reported
 	Width                float64 // of the last partition, if the key is a number
 	Scheduled, Partman   bool
+	Count                int     // of the range partitions
+	EndSeconds           float64 // of the last partition, since 1970
+	RetentionDays        float64 // 0 unless a job appears to drop old partitions
 
 	Identity   string // the definition of the last partition's replica identity index, from USING on
 	Grants     []struct{ Privilege, Grantee string }
@@ -42,9 +47,32 @@ func (p *partitions) Locks() []string {
 	return []string{p.Name, p.Default}
 }
 
+// PartitionOutlook describes the time partitions that keep a table as far ahead after a period as it is now. key is
+// schema.table.column. The result is empty if there is no such table.
+func PartitionOutlook(ctx context.Context, db *conninfo.Reader, key string, period time.Duration) (forecast.PartitionOutlook, error) {
+	found, err := query[partitions](ctx, db, script("excluded", "partitions"), key, true, 1, 0, period.Seconds())
+	if err != nil || len(found) == 0 {
+		return forecast.PartitionOutlook{}, err
+	}
+
+	p := found[0]
+	return forecast.PartitionOutlook{
+		Table:           p.Name,
+		Last:            p.Last,
+		Partitions:      p.Count,
+		End:             time.Unix(int64(p.EndSeconds), 0),
+		Width:           time.Duration(p.StepDays * float64(day)),
+		Next:            p.Next,
+		Partman:         p.Partman,
+		Scheduled:       p.Scheduled,
+		HasEmptyDefault: p.Default != "" && p.DefaultBytes == 0,
+		Retention:       time.Duration(p.RetentionDays * float64(day)),
+	}, nil
+}
+
 func explainPartitions(ctx context.Context, f *finder, l forecast.Limit) error {
 	days := l.P10.Sub(f.At).Hours() / 24
-	found, err := query[partitions](ctx, f.db, script("excluded", "partitions"), l.Object, l.Unit != "ids", days, l.Current)
+	found, err := query[partitions](ctx, f.db, script("excluded", "partitions"), l.Object, l.Unit != "ids", days, l.Current, 0)
 
 	for _, p := range found {
 		if p.State, err = f.readFingerprint(ctx, p.Last); err != nil {

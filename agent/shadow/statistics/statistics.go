@@ -16,6 +16,7 @@ import (
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/forecast"
+	"foreshadow/sql/keyform"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -85,12 +86,19 @@ func timed(typ string) bool { return typ == "DATE" || strings.HasPrefix(typ, "TI
 type timeColumn struct {
 	name, typ string // in DuckDB
 	ticks     int64  // units per second of a Unix time, or 0
+
+	clock *keyform.Clock // set if the column is a key that contains a time
 }
+
+// isEncoded reports whether the column has another type than a date or timestamp.
+func (c timeColumn) isEncoded() bool { return c.ticks > 0 || c.clock != nil }
 
 // Micros returns the time in microseconds since 1970, or NULL if it is infinite or beyond the range of timestamps.
 // Casts of a TIMESTAMPTZ would be many times slower, because they consult the time zone's calendar for each row.
 func (c timeColumn) Micros() string {
 	switch {
+	case c.clock != nil:
+		return "try_cast(" + c.clock.Seconds(c.name) + " * 1e6 AS BIGINT)"
 	case c.ticks > 0:
 		return fmt.Sprintf("(CASE WHEN %s > 0 THEN (%[1]s::DOUBLE * %g)::BIGINT END)", c.name, 1e6/float64(c.ticks))
 	case c.typ == "DATE":
@@ -101,7 +109,7 @@ func (c timeColumn) Micros() string {
 
 // Value returns an expression that sorts like the time, and is NULL if the row has none.
 func (c timeColumn) Value() string {
-	if c.ticks > 0 {
+	if c.isEncoded() {
 		return c.Micros()
 	}
 	return c.name
@@ -109,7 +117,7 @@ func (c timeColumn) Value() string {
 
 // Now returns the current time in the type of Value.
 func (c timeColumn) Now() string {
-	if c.ticks > 0 {
+	if c.isEncoded() {
 		return "epoch_us(now())"
 	}
 	return "now()::" + c.typ
@@ -117,6 +125,9 @@ func (c timeColumn) Now() string {
 
 // since returns the condition that the time is on or after a midnight, in a form that lets DuckDB skip row groups.
 func (c timeColumn) since(midnight time.Time) string {
+	if c.clock != nil {
+		return fmt.Sprintf("%s >= %d", c.Micros(), midnight.UnixMicro())
+	}
 	if c.ticks > 0 {
 		return fmt.Sprintf("%s >= %d", c.name, midnight.Unix()*c.ticks)
 	}
@@ -147,6 +158,39 @@ func (s *Statistics) pointInTime(view string, i int, typ, name string) (*timeCol
 	return c, nil
 }
 
+// timeInKey describes column i, or returns nil unless it is a key that contains its time, such as a UUIDv7.
+func (s *Statistics) timeInKey(view string, i int, typ string) (*timeColumn, error) {
+	if !slices.Contains([]string{"UUID", "VARCHAR", "BIGINT"}, typ) {
+		return nil, nil
+	}
+	c := &timeColumn{name: fmt.Sprintf("c%d", i), typ: typ}
+	rows, _, err := s.scan(s.baselines.of(view), fmt.Sprintf(
+		"SELECT left(%[1]s::VARCHAR, 100) FROM %[2]s WHERE %[1]s IS NOT NULL ORDER BY %[1]s DESC LIMIT %[3]d",
+		c.name, view, keyform.SampleSize))
+	if err != nil {
+		return nil, err
+	}
+
+	sample := keyform.Sample{Now: time.Now()}
+	for _, row := range rows {
+		sample.Keys = append(sample.Keys, row[0].(string))
+	}
+	form := keyform.Infer(sample)
+	if form.Clock == nil || form.Kind == keyform.Number && typ == "VARCHAR" { // other texts may not be numbers
+		return nil, nil
+	}
+	c.clock = form.Clock
+	return c, nil
+}
+
+// creationTime is like pointInTime for a column that has been chosen as the creation time.
+func (s *Statistics) creationTime(view string, i int, typ, name string) (*timeColumn, error) {
+	if c, err := s.pointInTime(view, i, typ, name); c != nil || err != nil {
+		return c, err
+	}
+	return s.timeInKey(view, i, typ)
+}
+
 // DailyCounts counts a table's current rows per UTC day of a time column, ignoring future values. The counts for the
 // days before the table's baseline may be those of an earlier scan.
 func (s *Statistics) DailyCounts(_ context.Context, oid uint32, column string) (time.Time, []float64, error) {
@@ -155,7 +199,7 @@ func (s *Statistics) DailyCounts(_ context.Context, oid uint32, column string) (
 		return time.Time{}, nil, err
 	}
 
-	created, err := s.pointInTime(view, i, typ, column)
+	created, err := s.creationTime(view, i, typ, column)
 	if err != nil {
 		return time.Time{}, nil, err
 	}
@@ -207,7 +251,8 @@ func datedRows(rows [][]any) [][]any {
 // dayOf returns the day of a row of the statement "daily".
 func dayOf(row []any) time.Time { return row[0].(time.Time) }
 
-// TimeColumns describes a table's columns that hold points in time.
+// TimeColumns describes a table's columns that hold points in time. If none is a creation time, it adds a key that
+// contains one.
 func (s *Statistics) TimeColumns(_ context.Context, oid uint32) (out []forecast.TimeColumn, err error) {
 	t, err := s.columns(oid)
 	if err != nil {
@@ -241,7 +286,31 @@ func (s *Statistics) TimeColumns(_ context.Context, oid uint32) (out []forecast.
 			return nil, err
 		}
 	}
-	return out, nil
+	if name, _ := forecast.CreatedColumn(out); name != "" {
+		return out, nil
+	}
+
+	i := t.singleKey()
+	if i < 0 {
+		return out, nil
+	}
+	at, err := s.timeInKey(t.View, i, t.Types[i])
+	if at == nil {
+		return out, err
+	}
+	c := forecast.TimeColumn{Name: t.Relation.Columns[i].Name, KeyOrder: 1}
+	err = scanInto(statement("timeColumn", "view", t.View, "at", at), &c.Rows, &c.Nulls, &c.Future, &c.Days, &c.First, &c.Last)
+	return append(out, c), err
+}
+
+// singleKey returns the index of the table's only key column, or -1.
+func (t Columns) singleKey() int {
+	isKey := func(c change.Column) bool { return c.Key }
+	i := slices.IndexFunc(t.Relation.Columns, isKey)
+	if slices.ContainsFunc(t.Relation.Columns[i+1:], isKey) {
+		return -1
+	}
+	return i
 }
 
 // integerKey returns SQL for the first integer column of the table's key, or a constant if there is none.
@@ -274,7 +343,7 @@ func (s *Statistics) ColumnUses(_ context.Context, oid uint32, requests []foreca
 	if err != nil {
 		return nil, err
 	}
-	by, err := s.pointInTime(base, at, typ, created)
+	by, err := s.creationTime(base, at, typ, created)
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"foreshadow/sql/keyform"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
@@ -29,7 +30,15 @@ type Column struct {
 	Ticks            int64 // for a Unix timestamp: units per second
 
 	Part *DatePart // may be nil
+
+	Expression string       // of a generated column
+	Form       keyform.Form // known for a primary key that contains a time, and for columns that get new values
+	Advanced   Advance      // of a column that counts up
+	Aged       bool         // existing rows get other values
 }
+
+// Advance holds the highest number in a column, in the source's rows and at the horizon.
+type Advance struct{ From, To int64 }
 
 // Column returns the named column, or nil.
 func (t *Table) Column(name string) *Column {

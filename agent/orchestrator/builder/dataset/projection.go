@@ -20,3 +20,11 @@ type Projection struct {
 	Rewind   bool
 	LoadedAt time.Time
 }
+
+// LoadedTime returns the time of the loaded rows.
+func (p Projection) LoadedTime() time.Time {
+	if p.Rewind {
+		return p.LoadedAt
+	}
+	return p.From
+}

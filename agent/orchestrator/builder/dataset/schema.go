@@ -75,7 +75,7 @@ func NewSchema(all []catalog.Table, post []restore.Entry, randomSeed int64) *Sch
 		for _, a := range c.Columns {
 			place.Columns[a.Name] = &Column{Name: a.Name, TypeName: a.Type, Base: a.BaseOID, BaseName: a.BaseName,
 				TypMod: a.BaseMod, Enum: a.Enum && a.Category != "A", NotNull: a.NotNull, Generated: a.Generated,
-				InPolicy: a.InPolicy, InView: a.InView}
+				InPolicy: a.InPolicy, InView: a.InView, Expression: a.Expression}
 		}
 
 		for _, x := range c.Indexes {

@@ -33,6 +33,9 @@ type Table struct {
 	Sampled    bool  // only a sample is loaded
 	TotalRows  int64 // for a sample: source rows at the seed LSN
 
+	// HasSteadySize means that the primary drops old partitions as new ones fill.
+	HasSteadySize bool
+
 	// Set by package inspect.
 	Time         *Column    // the row's creation time, or else that of its last change; may be nil
 	Derived      []*Derived // columns that aggregate other tables
@@ -204,6 +207,9 @@ func (t *Table) Sample() string { return t.sample(SampleRows) }
 
 // SmallSample is like Sample, with fewer rows.
 func (t *Table) SmallSample() string { return t.sample(SmallSampleRows) }
+
+// IsSmallSamplePartial reports whether SmallSample leaves out rows.
+func (t *Table) IsSmallSamplePartial() bool { return t.Rows > 2*SmallSampleRows }
 
 // SampleOf returns a sample in which enough rows have a reference.
 func (t *Table) SampleOf(f *ForeignKey) string {

@@ -12,7 +12,13 @@ const timeFormat = "2006-01-02 15:04:05.999999-07"
 
 // Timestamp returns SQL that converts a value of the column to a timestamp.
 func (c *Column) Timestamp(v string) string {
-	if c.Ticks == 0 {
+	clock := c.Form.Clock
+	switch {
+	case clock != nil && c.Is(types.UUID): // many times faster than the general form
+		return "to_timestamp(" + clock.FromTicks("('x' || encode(uuid_send("+v+"), 'hex'))::bit(48)::bigint") + ")"
+	case clock != nil:
+		return "to_timestamp(" + clock.Seconds(v) + ")"
+	case c.Ticks == 0:
 		return v
 	}
 	return fmt.Sprintf("to_timestamp(CASE WHEN %s > 0 THEN %s::float8 / %d END)", v, v, c.Ticks)

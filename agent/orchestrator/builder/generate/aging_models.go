@@ -66,9 +66,9 @@ func (p *planner) writeHeirs(ctx context.Context, t *table, l life) error {
 		if key := t.unique[k.Name]; key != nil && t.NewRows > 0 {
 			donor := t.exposed(k.Name)
 			rows += quote.Fill(` UNION ALL SELECT {key}, {donor}, {donor}, {related}
-				FROM (SELECT {donor}, generate_series(before + 1, before + copies) AS j FROM {plan} WHERE shift = {shift}) c`,
+				FROM (SELECT {donor}, at, generate_series(before + 1, before + copies) AS j FROM {plan} WHERE shift = {shift}) c`,
 				quote.Fields{
-					"key":     key.value(donor, "j"),
+					"key":     key.value(donor, "j", "at"),
 					"donor":   donor,
 					"related": !tenantsGrow,
 					"plan":    t.planName,

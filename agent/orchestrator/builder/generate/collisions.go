@@ -16,7 +16,7 @@ const repairRounds = 12
 
 // repairer makes the keys of a table's new rows unique while they are in the staging table.
 type repairer struct {
-	db      *dataset.Session
+	keyPlanner
 	t       *table
 	secured bool // row security is in use; reassigning a row could expose it to other users
 }
@@ -37,6 +37,12 @@ func (r *repairer) repair(ctx context.Context) error {
 // generating a new value for the key's text column. Rows without a free combination are dropped and reported. With row
 // security, only texts are changed.
 func (r *repairer) repairKey(ctx context.Context, k *key) error {
+	if k.firstNumber != nil {
+		if done, err := r.continueNumbers(ctx, k); done || err != nil {
+			return err
+		}
+	}
+
 	movable := movables(r.t, k)
 	// Prefer changing a title or file name: a row of a large parent rarely fits a small parent.
 	if r.secured || (k.spare != nil && !k.words) {
@@ -72,7 +78,7 @@ func (r *repairer) repairKey(ctx context.Context, k *key) error {
 // renumber gives colliding rows the next unused numbers within their parents. It returns false if the type or a check
 // constraint prevents that.
 func (r *repairer) renumber(ctx context.Context, k *key) (bool, error) {
-	others := dataset.Filter(k.Columns, func(name string) bool { return name != k.number.Name })
+	others := k.scope()
 	hasNewRows := "" // keeps the other existing rows out of the sort
 	if !k.NullsEqual && len(others) > 0 {
 		hasNewRows = whereIn(quote.List(others, quote.Ident), r.t.stageName)
@@ -107,7 +113,7 @@ func (r *repairer) renewText(ctx context.Context, k *key) (bool, error) {
 	if k.spare == nil || (r.secured && k.words) {
 		return false, nil
 	}
-	values, err := keyPlanner{r.db}.readUniqueValues(ctx, r.t, k.spare)
+	values, err := r.readUniqueValues(ctx, r.t, k.spare)
 	if err != nil {
 		return false, err
 	}
@@ -115,8 +121,16 @@ func (r *repairer) renewText(ctx context.Context, k *key) (bool, error) {
 	c := k.spare.Ident()
 	statement := quote.Fill(`UPDATE {stage} n SET {column} = {value} FROM {stage}_collisions c
 		WHERE n."fs$j" = c.j`,
-		quote.Fields{"stage": r.t.stageName, "column": c, "value": values.value("n."+c, `n."fs$j"`)})
+		quote.Fields{"stage": r.t.stageName, "column": c, "value": values.value("n."+c, `n."fs$j"`, r.createdAt("n"))})
 	return succeeded(r.db.Run(ctx, statement))
+}
+
+// createdAt returns SQL for the creation time of a staged row, or else for the horizon.
+func (r *repairer) createdAt(row string) string {
+	if r.t.Time == nil {
+		return dataset.Timestamp(r.projection.To)
+	}
+	return r.t.Time.At(row)
 }
 
 // giveUp sets a nullable column of the key to NULL, or else deletes the rows. With row security it always deletes them,

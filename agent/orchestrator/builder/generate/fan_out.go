@@ -34,38 +34,30 @@ func (t *table) isChosen(row string, names []string, n int64) string {
 
 // fanOut describes how the rows of a foreign key are distributed over the parents; see fan_out.sql.
 type fanOut struct {
-	ref                                *foreignKey
-	step                               int64 // see parentStep; the other fields count only the chosen rows
-	parents, families, children, older int64
-	single, repeats                    int64
+	ref                         *foreignKey
+	step                        int64 // see parentStep; the other fields count only the chosen rows
+	parents, families, children int64
+	single, repeats             int64
 }
 
 func ratio(a, b int64) float64 { return float64(a) / float64(max(1, b)) }
 
 func measureFanOut(ctx context.Context, db *dataset.Session, t *table, ref *foreignKey) (fanOut, error) {
-	created := "NULL::timestamptz"
-	parentCreated := "NULL::timestamptz"
 	kind := "NULL::text"
-	if t.HasCreationTime() && ref.parent.HasCreationTime() {
-		created = t.Time.At("t")
-		parentCreated = ref.parent.Time.At("p") + " - interval '24 hours'"
-	}
 	if s := t.subject; s != nil && s.foreignKey == ref && len(s.once) > 0 {
 		kind = fmt.Sprintf("CASE WHEN %s THEN %s END", s.isOnce(), s.kind)
 	}
 
 	m := fanOut{ref: ref, step: t.parentStep(ref)}
 	query := quote.Fill(sqlFile("fan_out"), quote.Fields{
-		"parent":         ref.parent,
-		"child":          t,
-		"refers":         ref.On("p", "t"),
-		"key":            dataset.ColumnList("p", ref.RefColumns),
-		"is_chosen":      ref.parent.isChosen("p", ref.RefColumns, m.step),
-		"created":        created,
-		"parent_created": parentCreated,
-		"single_kind":    kind,
+		"parent":      ref.parent,
+		"child":       t,
+		"refers":      ref.On("p", "t"),
+		"key":         dataset.ColumnList("p", ref.RefColumns),
+		"is_chosen":   ref.parent.isChosen("p", ref.RefColumns, m.step),
+		"single_kind": kind,
 	})
-	if err := db.Scan(ctx, query, &m.parents, &m.families, &m.children, &m.older, &m.single, &m.repeats); err != nil {
+	if err := db.Scan(ctx, query, &m.parents, &m.families, &m.children, &m.single, &m.repeats); err != nil {
 		return m, fmt.Errorf("measure fan-out of %s: %w", ref.Name, err)
 	}
 	return m, nil
@@ -121,7 +113,6 @@ func (g *Generator) ReportFanOuts(db *dataset.Session, base *dataset.Table) {
 			violation                  string
 			before, rows, after, added int64
 		}{
-			{"rows are older than their row of %s", was.older, was.children, is.older, t.NewRows / was.step},
 			{"rows repeat what a row of %s has only once", was.repeats, was.single, is.repeats, is.single - was.single},
 			{"rows of %s have no row in this table", was.parents - was.families, was.parents, is.parents - is.families,
 				was.ref.parent.NewRows / was.step},
@@ -131,8 +122,8 @@ func (g *Generator) ReportFanOuts(db *dataset.Session, base *dataset.Table) {
 			holds := rule.rows >= inspect.MinRows && usual <= 1-inspect.MatchThreshold
 			expected := usual * float64(rule.added)
 			if holds && float64(broken) > expected+3*math.Sqrt(expected)+(1-inspect.MatchThreshold)*float64(rule.added) {
-				db.Reportf(t, fidelity.CheckRule, "%d "+rule.violation+"; on the source %d%s",
-					rule.after*was.step, parent, rule.before*was.step, estimated)
+				db.Report.BreakRule(t.Label(), was.ref.Columns[0], fmt.Sprintf("breaks a rule: %d "+rule.violation+"; on the source %d%s",
+					rule.after*was.step, parent, rule.before*was.step, estimated))
 			}
 		}
 	}

@@ -109,7 +109,7 @@ func (g *Generator) insert(ctx context.Context, r copies) error {
 	if err := g.expire(ctx, t); err != nil {
 		return err
 	}
-	keys := repairer{g.db, t, g.schema.Secured}
+	keys := repairer{keyPlanner{g.db, g.opts.Projection}, t, g.schema.Secured}
 	if err := keys.repair(ctx); err != nil {
 		return err
 	}

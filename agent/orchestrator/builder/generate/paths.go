@@ -100,8 +100,8 @@ func (g *Generator) movePaths(ctx context.Context, t *table) error {
 	}
 
 	k := t.pathKey
-	key := t.unique[k.Name].value("old", "j")
-	old := "CASE WHEN length(part) < 19 THEN part::bigint END"
+	key := t.unique[k.Name].value("old", "j", "created")
+	old := "CASE WHEN part::numeric <= 9223372036854775807 THEN part::bigint END"
 	if k.Base == types.UUID {
 		old = "replace(part, '_', '')::uuid"
 	}
@@ -139,7 +139,7 @@ func (r copies) movedPath(c *dataset.Column) string {
 	case p.own:
 		old := "d." + t.pathKey.Ident()
 		return fmt.Sprintf("foreshadow_seed.replace_last(%s::text, %s::text, %s::text)::%s", own, old,
-			key.value(old, `d."fs$j"`), c.TypeName)
+			key.copied(old), c.TypeName)
 	}
 	return own
 }

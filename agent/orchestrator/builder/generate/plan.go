@@ -63,7 +63,7 @@ func (p *planner) plan(ctx context.Context) error {
 	}
 
 	err := p.eachInParallel(ctx, growing, func(ctx context.Context, p *planner, t *table) error {
-		return dataset.RunSteps(ctx, t, p.planExclusions, p.readPaths, p.readLineages, keyPlanner{p.db}.planKeys, p.readSlugs,
+		return dataset.RunSteps(ctx, t, p.planExclusions, p.readPaths, p.readLineages, p.keys().planKeys, p.readSlugs,
 			p.readMembers)
 	})
 	if err != nil {
@@ -80,14 +80,23 @@ func (p *planner) plan(ctx context.Context) error {
 		return err
 	}
 
-	return p.eachInParallel(ctx, ordered, func(ctx context.Context, p *planner, t *table) error {
+	err = p.eachInParallel(ctx, ordered, func(ctx context.Context, p *planner, t *table) error {
 		defer p.db.Progress.Advance("plan", t.Label(), t.Work(dataset.Planning))
 		if t.NewRows == 0 {
 			return p.planAging(ctx, t)
 		}
 		return dataset.RunSteps(ctx, t, p.planReplay, p.readSpans, p.planAging)
 	}, fanOutJobs(ordered)...)
+
+	for _, t := range ordered {
+		t.stageParentsOfStandIns()
+		t.recordCounters()
+		t.recordAgedColumns()
+	}
+	return err
 }
+
+func (p *planner) keys() keyPlanner { return keyPlanner{p.db, p.opts.Projection} }
 
 // freeze marks the references that cannot point to new parents. A column shared by two references, such as a tenant ID,
 // never changes.

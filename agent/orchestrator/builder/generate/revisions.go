@@ -3,6 +3,8 @@ package generate
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
 	"foreshadow/agent/orchestrator/builder/fidelity"
@@ -25,16 +27,22 @@ func (t *table) joinCurrent() (joins, conditions string) {
 	return joins, conditions
 }
 
-// LinkRevisions repairs new rows in pairs of tables that refer to each other, as a page and its current revision do.
-// The tables are scaled separately, so the page's copy may refer to a revision of another page.
+// pointsToChild reports whether a reference leads to a larger table that refers back, as a page's revisions do.
+func (t *table) pointsToChild(f *foreignKey) bool {
+	refersBack := slices.ContainsFunc(f.parent.fks, func(back *foreignKey) bool { return back.parent == t })
+	return refersBack && f.IsPlain() && f.parent.Rows > t.Rows
+}
+
+// LinkRevisions repairs the rows that refer to one of their own children, as a page does to its current revision. The
+// tables are scaled separately, so the page's copy may refer to a revision of another page.
 func (g *Generator) LinkRevisions(ctx context.Context) error {
 	for _, t := range g.schema.tables {
 		for child, owner := range g.schema.referencesTo(t) {
-			if !t.Grown || !child.Grown || child.Rows <= t.Rows || len(owner.Columns) > 1 {
+			if !child.Grown || len(owner.Columns) > 1 {
 				continue
 			}
 			for _, current := range dataset.Filter(t.fks,
-				func(f *foreignKey) bool { return f.parent == child && f.IsPlain() }) {
+				func(f *foreignKey) bool { return f.parent == child && t.pointsToChild(f) }) {
 				err := g.linkRevision(ctx, current, owner)
 				if dataset.CausedByRow(err) {
 					g.db.Reportf(t, fidelity.CheckRule, "%s may not match its row: %s", current.Columns[0], dataset.Reason(err))
@@ -51,7 +59,6 @@ func (g *Generator) linkRevision(ctx context.Context, current, owner *foreignKey
 	t := owner.parent
 	child := current.parent
 	c := t.Column(current.Columns[0])
-	key := current.KeyIdent()
 	joined := fmt.Sprintf("%s t JOIN %s c ON %s", t, child, current.On("c", "t"))
 	isRule := func(condition string) (holds bool, err error) {
 		err = g.db.Scanf(ctx, &holds, "SELECT (avg(((%s) IS TRUE)::integer) >= %g) IS TRUE FROM %s WHERE NOT %s",
@@ -64,31 +71,62 @@ func (g *Generator) linkRevision(ctx context.Context, current, owner *foreignKey
 		return err
 	}
 
-	if !g.schema.Secured && !c.InView && !c.Generated { // the other revision may be a hidden draft
-		statement := quote.Fill(sqlFile("link_revision"), quote.Fields{
-			"table":     t,
-			"reference": c,
-			"child":     child,
-			"child_key": key,
-			"key":       owner.KeyIdent(),
-			"owns":      owns,
-			"is_new":    t.IsNew("t"),
-		})
-		if err := g.db.Run(ctx, statement); err != nil {
-			return err
-		}
-	}
-
-	var wrong int64
-	if err := g.db.Scanf(ctx, &wrong, "SELECT count(*) FROM %s WHERE %s AND NOT (%s)", joined, t.IsNew("t"),
-		owns); err != nil {
+	if err := g.linkRevisionTexts(ctx, t, child, owns, isRule); err != nil {
 		return err
 	}
-	if wrong > 0 {
-		g.db.Reportf(t, fidelity.CheckRule, "in %d new rows, %s refers to a child of another row", wrong, c.Name)
+	if g.schema.Secured || c.InView || c.Generated { // the other revision may be a hidden draft
+		return nil
+	}
+	return g.pointToOwnChildren(ctx, current, owner)
+}
+
+// pointToOwnChildren corrects the reference current, or clears it if the row has no children.
+func (g *Generator) pointToOwnChildren(ctx context.Context, current, owner *foreignKey) error {
+	t := owner.parent
+	child := current.parent
+	order := child.ageOrder("c")
+	fields := quote.Fields{
+		"table":        t,
+		"sample":       t.SmallSample(),
+		"key":          owner.KeyIdent(),
+		"reference":    current.ColumnIdent(),
+		"child":        child,
+		"child_key":    current.KeyIdent(),
+		"owns":         owner.On("t", "c"),
+		"is_new":       t.IsNew("t"),
+		"child_is_new": child.IsNew("c"),
+		"age_order":    order[0],
+		"newest_first": strings.Join(append(order, "c."+current.KeyIdent()), " DESC NULLS LAST, ") + " DESC",
+		"threshold":    inspect.MatchThreshold,
+	}
+	var isNewest bool
+	if err := g.db.Scan(ctx, quote.Fill(sqlFile("refers_to_newest"), fields), &isNewest); err != nil {
+		return err
 	}
 
-	return g.linkRevisionTexts(ctx, t, child, owns, isRule)
+	fields["is_newest"] = isNewest
+	if err := g.db.Run(ctx, quote.Fill(sqlFile("link_revision"), fields)); err != nil {
+		return err
+	}
+	if t.Column(current.Columns[0]).NotNull {
+		return nil
+	}
+	return g.db.Run(ctx, quote.Fill(`UPDATE {table} t SET {reference} = NULL WHERE {is_new}
+		AND t.{reference}::text NOT IN ('0', '') AND NOT EXISTS (SELECT FROM {child} c WHERE {owns})`, fields))
+}
+
+// ageOrder returns expressions that rise from old rows to new ones, the most reliable first. There is at least one.
+func (t *table) ageOrder(row string) (order []string) {
+	if t.HasCreationTime() {
+		order = append(order, t.Time.At(row))
+	}
+	if k := t.PrimaryKey(); k != nil && k.IsInteger() {
+		order = append(order, row+"."+k.Ident())
+	}
+	for _, c := range dataset.Filter(t.Columns, func(c *dataset.Column) bool { return c.Past && c != t.Time }) {
+		order = append(order, c.At(row))
+	}
+	return append(order, row+".ctid")
 }
 
 // linkRevisionTexts updates the page's unique texts in its revisions, which could not be published with the donor's.

@@ -46,7 +46,7 @@ func (p *planner) readSlugs(ctx context.Context, t *table) error {
 
 			t.slugs[url.Name] = slug
 			if t.unique[slug.Name] == nil { // it is unique only among siblings, which a copy and its donor may be
-				if err := (keyPlanner{p.db}).makeUnique(ctx, t, slug); err != nil {
+				if err := p.keys().makeUnique(ctx, t, slug); err != nil {
 					return err
 				}
 			}
@@ -60,7 +60,7 @@ func (r copies) newURL(c *dataset.Column) string {
 	slug := r.t.slugs[c.Name]
 	fallback := "d." + c.Ident()
 	if f := r.t.unique[c.Name]; f != nil {
-		fallback = f.value(fallback, `d."fs$j"`)
+		fallback = f.copied(fallback)
 	}
 	return fmt.Sprintf(`coalesce(foreshadow_seed.replace_slug(d.%s::text COLLATE "C", d.%s::text, (%s)::text)::%s, %s)`,
 		c, slug, r.value(slug), c.TypeName, fallback)

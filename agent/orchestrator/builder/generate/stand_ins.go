@@ -44,6 +44,15 @@ func (p *planner) planStandIns(ctx context.Context, t *table) error {
 	}))
 }
 
+// stageParentsOfStandIns makes a row read its new parent's key if it cannot compute that from a stand-in's.
+func (t *table) stageParentsOfStandIns() {
+	for _, f := range dataset.Filter(t.fks, func(f *foreignKey) bool { return f.standIns != "" }) {
+		if key := f.parent.unique[f.RefColumns[0]]; key != nil && key.dependsOnDonor() {
+			f.parent.staged = true
+		}
+	}
+}
+
 // mayShareTenant reports whether a row's other columns may have to agree with its parent in f: they name a tenant, or
 // refer to a table that is related to that parent's.
 func (t *table) mayShareTenant(f *foreignKey) bool {

@@ -42,6 +42,8 @@ type key struct {
 	spare    *dataset.Column // a text that may be changed if no free parent exists
 	words    bool            // that text has few distinct values, such as names of settings
 	number   *dataset.Column // a counter within each parent, such as an order's line number
+
+	firstNumber *int64 // set if that counter has no gaps
 }
 
 // foreignKey is a reference with the plan for its new values.
@@ -68,6 +70,7 @@ func newPlannedSchema(schema *dataset.Schema) *plannedSchema {
 			Table:     base,
 			unique:    map[string]*uniqueValues{},
 			spans:     map[string]*span{},
+			members:   map[string][]member{},
 			lineages:  map[string]*lineage{},
 			planName:  base.Support("plan"),
 			stageName: base.Support("new"),

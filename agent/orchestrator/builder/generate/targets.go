@@ -16,6 +16,9 @@ func (g *Generator) SetTargets(context.Context) error {
 		if n, ok := g.schema.Projected(g.opts.Targets, t.Table); ok && !t.listsMigrations() {
 			t.Target = n
 		}
+		if t.HasSteadySize && !g.opts.ExactTargets { // a forecast from creation times does not know the retention
+			t.Target = min(t.Target, max(t.Rows, t.TotalRows))
+		}
 		t.FullRows = t.TotalRows
 		if t.Sampled && t.Target >= 0 { // the sample's share of the projection
 			t.FullRows = t.Target

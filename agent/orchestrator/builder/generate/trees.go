@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/sql/keyform"
 	"foreshadow/sql/quote"
 )
 
@@ -33,7 +34,7 @@ func (p keyPlanner) readSteps(ctx context.Context, t *table, f *uniqueValues) er
 	if step > 0 && float64(last+t.NewRows) < math.Pow(36, float64(step)) {
 		f.step = step
 		f.base = last
-		f.random = false
+		f.form = keyform.Form{}
 	}
 	return nil
 }

@@ -23,7 +23,9 @@ type turnover struct {
 	rounds   float64 // number of times that all rows are replaced
 	renewed  int64   // number of oldest rows to replace
 	keysOnly bool    // fallback for the current batch: shift only the keys
-	step     int64   // offset added to the key
+	step     int64   // offset added to the key; 1 for a key that contains a time
+
+	highestKey int64 // before the offset was added
 
 	// expiresByAge means that the remaining rows are chosen by their ages, after they have served as donors.
 	expiresByAge bool
@@ -178,6 +180,11 @@ func (p *turnoverPlanner) planStep(ctx context.Context, t *table) error {
 		return nil
 	}
 
+	if k.Form.Clock != nil {
+		t.step = 1
+		return nil
+	}
+
 	var low, high int64
 	query := fmt.Sprintf("SELECT min(%s), max(%s) FROM %s", k, k, t)
 	if err := p.db.Scan(ctx, query, &low, &high); err != nil || low < 0 {
@@ -196,13 +203,14 @@ func (p *turnoverPlanner) planStep(ctx context.Context, t *table) error {
 		}
 	}
 	t.step = int64(step)
+	t.highestKey = high
 	return nil
 }
 
-// counter returns the column of an integer primary key, or nil.
+// counter returns the column of a primary key that is an integer or contains a time, or nil.
 func (t *table) counter() *dataset.Column {
 	k := t.PrimaryKey()
-	if k == nil || t.reference(k.Name) != nil || !k.IsInteger() {
+	if k == nil || t.reference(k.Name) != nil || (!k.IsInteger() && k.Form.Clock == nil) {
 		return nil
 	}
 	return k
@@ -219,7 +227,7 @@ func (t *table) pinsKey(parent *table, k *dataset.Column) bool {
 	}
 	return slices.ContainsFunc(t.Columns, func(c *dataset.Column) bool {
 		namesKey := strings.HasSuffix(c.Name, "_"+k.Name) || (t != parent && c.Name == k.Name && k.Name != "id")
-		return namesKey && c.IsInteger() && t.reference(c.Name) == nil
+		return namesKey && (c.IsInteger() || c.Base == k.Base) && t.reference(c.Name) == nil
 	})
 }
 
@@ -252,6 +260,10 @@ func (p *turnoverPlanner) shiftedValue(t *table, c *dataset.Column) string {
 	days := int64(ahead / day)
 	var moved string
 	switch {
+	case c == t.counter() && t.step == 0:
+		return own
+	case c == t.counter() && c.Form.Clock != nil:
+		moved = (&uniqueValues{column: c, form: c.Form}).laterKey(own, ahead.Seconds())
 	case c == t.counter():
 		moved = fmt.Sprintf("%s + %d", own, t.step)
 	case c.Pinned:

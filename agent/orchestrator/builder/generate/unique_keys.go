@@ -13,12 +13,16 @@ import (
 
 // keyPlanner decides how the new rows of a table get unique keys.
 type keyPlanner struct {
-	db *dataset.Session
+	db         *dataset.Session
+	projection dataset.Projection
 }
 
 // planKeys plans how unique keys stay unique. Narrow keys come first, because they make wider keys unique too.
 func (p keyPlanner) planKeys(ctx context.Context, t *table) error {
 	keys := slices.Clone(t.keys)
+	for _, k := range keys {
+		t.replaceGenerated(k)
+	}
 	slices.SortStableFunc(keys, func(x, y *key) int { return len(x.Columns) - len(y.Columns) })
 	for _, k := range keys {
 		if err := p.planKey(ctx, t, k); err != nil {
@@ -63,8 +67,12 @@ func (p keyPlanner) planKey(ctx context.Context, t *table, k *key) error {
 		}
 	}
 
+	if found, err := p.planUniqueMember(ctx, t, k); found || err != nil {
+		return err
+	}
+
 	// A key that includes the creation time is unique because new rows have new times.
-	dated := t.Time != nil && slices.Contains(k.Columns, t.Time.Name) && t.reference(t.Time.Name) == nil &&
+	dated := t.Time != nil && t.Time.HoldsTime() && slices.Contains(k.Columns, t.Time.Name) && t.reference(t.Time.Name) == nil &&
 		(storesMicroseconds(t.Time) || len(k.Columns) > 1)
 	own := slices.DeleteFunc(slices.Clone(k.Columns), func(name string) bool {
 		c := t.Column(name)
@@ -98,6 +106,7 @@ func (p keyPlanner) planKey(ctx context.Context, t *table, k *key) error {
 	case len(refs) > 0 && numeric(c):
 		k.number = c
 		t.repairKeys = append(t.repairKeys, k)
+		return p.readFirstNumber(ctx, t, k, refs[0])
 	default:
 		if err := p.makeUnique(ctx, t, c); err != nil {
 			return err

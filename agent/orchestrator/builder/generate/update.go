@@ -13,6 +13,14 @@ import (
 
 func (t *table) updated() bool { return len(t.Derived) > 0 || len(t.updates) > 0 || len(t.aged) > 0 }
 
+// recordAgedColumns tells later steps which values of the existing rows will change.
+func (t *table) recordAgedColumns() {
+	for _, c := range t.Columns {
+		isDerived := slices.ContainsFunc(t.Derived, func(d *dataset.Derived) bool { return d.Column == c })
+		c.Aged = isDerived || t.aged[c] != "" || t.updates[c] != ""
+	}
+}
+
 // update gives a table's rows their values at the horizon. If that violates a constraint, it retries without the new
 // states, because the schema may tie them to other columns.
 func (g *Generator) update(ctx context.Context, t *table) error {
@@ -26,7 +34,10 @@ func (g *Generator) update(ctx context.Context, t *table) error {
 			return err
 		}
 	}
-	_, err := g.db.Update(ctx, t.Table, values, joins, "derived columns and times of the last change are not updated")
+	done, err := g.db.Update(ctx, t.Table, values, joins, "derived columns and times of the last change are not updated")
+	if !done && len(t.Derived) > 0 {
+		g.db.Report.BreakRule(t.Label(), t.Derived[0].Column.Name, "no longer summarizes "+t.Derived[0].Child.Label())
+	}
 	return err
 }
 

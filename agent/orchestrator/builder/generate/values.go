@@ -30,13 +30,15 @@ func (r copies) value(c *dataset.Column) string {
 	case t.slugs[c.Name] != nil:
 		return r.newURL(c)
 	case t.unique[c.Name] != nil:
-		return t.unique[c.Name].value(own, `d."fs$j"`)
+		return t.unique[c.Name].copied(own)
 	case t.spans[c.Name] != nil:
 		return t.spans[c.Name].value(t, c)
 	case t.paths[c.Name] != path{}:
 		return r.movedPath(c)
 	case len(t.members[c.Name]) > 0:
 		return r.movedMembers(c)
+	case c.BaseName == "vector" || c.BaseName == "halfvec": // an index stores equal vectors only once
+		return fmt.Sprintf(`foreshadow_seed.nearby(%s::real[], d."fs$j")::%s`, own, c.TypeName)
 	case c.Part != nil:
 		return c.PartOf("d", r.value(c.Part.Source))
 	case r.dated && !c.Pinned && (t.Time != nil || t.dated) && c.HoldsTime():
@@ -44,6 +46,9 @@ func (r copies) value(c *dataset.Column) string {
 	}
 	return own
 }
+
+// copied returns SQL for the value in the new row d, given the donor's value.
+func (f *uniqueValues) copied(v string) string { return f.value(v, `d."fs$j"`, `d."fs$at"`) }
 
 // newParent returns SQL for a foreign key column. The row refers to a copy of the donor's parent if there is one, and
 // otherwise to that parent itself.
@@ -59,7 +64,7 @@ func (r copies) newParent(c *dataset.Column) string {
 			fmt.Fprintf(&cases, ` WHEN x%d."fs$j" IS NOT NULL THEN x%d.%s::%s`, i, i, quote.Ident(f.RefColumns[n]), c.TypeName)
 		} else {
 			fmt.Fprintf(&cases, " WHEN %s IS NOT NULL THEN (%s)::%s", number,
-				f.parent.unique[f.RefColumns[n]].value(own, number), c.TypeName)
+				f.parent.unique[f.RefColumns[n]].value(own, number, fmt.Sprintf(`d."fs$at%d"`, i)), c.TypeName)
 		}
 		if r.usesHeirs() && f == r.t.subject.foreignKey {
 			fmt.Fprintf(&cases, " WHEN heir.key IS NOT NULL THEN heir.key::%s", c.TypeName)
@@ -166,7 +171,7 @@ func (r copies) donors() string {
 	for i, f := range r.active {
 		plan := fmt.Sprintf("p%d", i)
 		columns.WriteString(quote.Fill(`, {plan}.copies AS "fs$copies{i}", {plan}.before AS "fs$before{i}",
-			{plan}.copies = 0 AND {plan}.at > p.at AS "fs$later{i}"`, quote.Fields{"plan": plan, "i": i}))
+			{plan}.at AS "fs$at{i}", {plan}.copies = 0 AND {plan}.at > p.at AS "fs$later{i}"`, quote.Fields{"plan": plan, "i": i}))
 		fmt.Fprintf(&joins, " LEFT JOIN %s %s ON %s", f.parentPlan(), plan, f.inPlan(plan))
 		if t.dated && f.parent.dated {
 			fmt.Fprintf(&joins, " AND %s.shift = p.shift", plan)

@@ -50,6 +50,9 @@ func (in Inspector) Inspect(ctx context.Context) error {
 
 	for name, place := range in.Schema.Relations {
 		place.Root.DeletedShare = max(place.Root.DeletedShare, in.Options.Deleted[name])
+		if place.Root.HasSteadySize { // dropped partitions do not count as deletions in the statistics
+			place.Root.DeletedShare = 1
+		}
 	}
 	if len(in.Options.Targets) == 0 && !in.Options.Rewind {
 		return nil
@@ -59,6 +62,12 @@ func (in Inspector) Inspect(ctx context.Context) error {
 	filled := dataset.Filter(in.Schema.Tables, func(t *dataset.Table) bool { return t.Rows > 0 })
 	if err := in.DB.EachTable(ctx, filled, in.job(filled, Inspector.inferReferences, Inspector.readColumns)); err != nil {
 		return err
+	}
+
+	for _, t := range filled { // this reads the references of other tables, and cannot run in parallel
+		if err := in.DB.Tolerate(t, in.inferPointers(ctx, t)); err != nil {
+			return fmt.Errorf("inspect %s: %w", t.Label(), err)
+		}
 	}
 
 	in.candidates = map[*dataset.Table]*[]*dataset.Derived{}

@@ -57,6 +57,43 @@ func (in Inspector) inferReferences(ctx context.Context, t *dataset.Table) error
 	return nil
 }
 
+// inferPointers adds undeclared references from a row to one of its own children, such as state_id for the rows of
+// task_states. The child's name must contain the column's last word, and the children must refer back to the row.
+func (in Inspector) inferPointers(ctx context.Context, t *dataset.Table) error {
+	for _, c := range t.Columns {
+		noun := references.Noun(c.Name)
+		for child, owner := range in.Schema.ReferencesTo(t) {
+			k := child.PrimaryKey()
+			canHoldKey := k != nil && (k.Base == c.Base || k.IsInteger() && c.IsInteger() || k.IsText() && c.IsText())
+			isFree := !c.Generated && c != t.PrimaryKey() && t.Reference(c.Name) == nil
+			if child == t || !canHoldKey || !isFree || !references.MayName(child.Name, noun) {
+				continue
+			}
+
+			f := &dataset.ForeignKey{Name: c.Name, Parent: child, Columns: []string{c.Name}, RefColumns: []string{k.Name},
+				Inferred: true}
+			query := quote.Fill(`SELECT (avg((({owns}) IS TRUE)::integer) >= {threshold}) IS TRUE
+				FROM {sample} LEFT JOIN {child} c ON {refers} WHERE t.{column}::text NOT IN ('0', '')`, quote.Fields{
+				"owns":      owner.On("t", "c"),
+				"threshold": MatchThreshold,
+				"sample":    t.SmallSample(),
+				"child":     child,
+				"refers":    f.On("c", "t"),
+				"column":    c,
+			})
+			var isPointer bool
+			if err := in.DB.Scan(ctx, query, &isPointer); err != nil {
+				return err
+			}
+			if isPointer {
+				t.ForeignKeys = append(t.ForeignKeys, f)
+				in.DB.Reportf(t, fidelity.CheckInferred, "%s refers to %s", c.Name, child.Label())
+			}
+		}
+	}
+	return nil
+}
+
 // polymorphic returns a reference for each table that a type column names: noun_type in Rails and Laravel, and
 // content_type_id in Django. It returns nil if the table has no such column.
 func (in Inspector) polymorphic(ctx context.Context, t *dataset.Table, noun string) ([]*dataset.ForeignKey, error) {

@@ -14,14 +14,9 @@ import (
 )
 
 // readTimes chooses the creation time column with the same rule as the forecasts. A time partition key takes
-// precedence, because new rows need a partition. The fallback is the last-modified time.
+// precedence, because new rows need a partition. The fallbacks are the time in the primary key, and the last-modified time.
 func (in Inspector) readTimes(ctx context.Context, t *dataset.Table) error {
 	var columns []forecast.TimeColumn
-	loaded := in.Options.From
-	if in.Options.Rewind {
-		loaded = in.Options.LoadedAt
-	}
-
 	for _, c := range t.Columns {
 		if err := ReadTicks(ctx, in.DB, t, c); err != nil {
 			return err
@@ -29,14 +24,8 @@ func (in Inspector) readTimes(ctx context.Context, t *dataset.Table) error {
 		if c.Generated || !c.HoldsTime() {
 			continue
 		}
-		f := forecast.TimeColumn{Name: c.Name, Declared: slices.Contains(in.Options.CreationTimes, t.Label()+"."+c.Name)}
-		query := quote.Fill(`SELECT count(*), count(*) FILTER (WHERE {time} IS NULL), count(*) FILTER (WHERE {time} >
-			{now}), count(DISTINCT {time}::date) FROM {sample}`, quote.Fields{
-			"time":   c.Timestamp("t." + c.Ident()),
-			"now":    dataset.Timestamp(loaded.Add(skew(c))),
-			"sample": t.Sample(),
-		})
-		if err := in.DB.Scan(ctx, query, &f.Rows, &f.Nulls, &f.Future, &f.Days); err != nil {
+		f, err := in.describeTime(ctx, t, c)
+		if err != nil {
 			return err
 		}
 		c.Past = f.Future*1000 <= f.Rows-f.Nulls // tolerate a few wrong values
@@ -51,6 +40,18 @@ func (in Inspector) readTimes(ctx context.Context, t *dataset.Table) error {
 	name, _ := forecast.CreatedColumn(columns)
 	if c := t.Column(t.PartitionColumn()); c != nil && c.IsTime() {
 		name = c.Name
+	}
+	t.Time = t.Column(name)
+	if err := in.readKeyClock(ctx, t); err != nil {
+		return err
+	}
+	if k := t.PrimaryKey(); name == "" && k != nil && k.Form.Clock != nil {
+		f, err := in.describeTime(ctx, t, k)
+		if err != nil {
+			return err
+		}
+		f.KeyOrder = 1
+		name, _ = forecast.CreatedColumn([]forecast.TimeColumn{f})
 	}
 	if name == "" {
 		i := slices.IndexFunc(columns, func(c forecast.TimeColumn) bool {
@@ -69,6 +70,19 @@ func (in Inspector) readTimes(ctx context.Context, t *dataset.Table) error {
 		c.Pinned = in.Options.TimedPolicies && (c.InPolicy || (c != t.Time && !c.LastModified))
 	}
 	return nil
+}
+
+// describeTime counts a column's missing and future times, and its days.
+func (in Inspector) describeTime(ctx context.Context, t *dataset.Table, c *dataset.Column) (forecast.TimeColumn, error) {
+	f := forecast.TimeColumn{Name: c.Name, Declared: slices.Contains(in.Options.CreationTimes, t.Label()+"."+c.Name)}
+	query := quote.Fill(`SELECT count(*), count(*) FILTER (WHERE {time} IS NULL), count(*) FILTER (WHERE {time} > {now}),
+		count(DISTINCT {time}::date) FROM {sample}`, quote.Fields{
+		"time":   c.Timestamp("t." + c.Ident()),
+		"now":    dataset.Timestamp(in.Options.LoadedTime().Add(skew(c))),
+		"sample": t.Sample(),
+	})
+	err := in.DB.Scan(ctx, query, &f.Rows, &f.Nulls, &f.Future, &f.Days)
+	return f, err
 }
 
 // readTimeOrders measures which times rise with the rows, if no name reveals the creation time.

@@ -11,6 +11,7 @@ import (
 	"foreshadow/agent/orchestrator/builder/dataset"
 	"foreshadow/agent/orchestrator/builder/fidelity"
 	"foreshadow/agent/orchestrator/builder/generate"
+	"foreshadow/agent/orchestrator/builder/inspect"
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
@@ -227,10 +228,12 @@ func reportDifferences(r *fidelity.Report, t *dataset.Table, rows int64) {
 		r.Differ(difference.Difference{Kind: difference.Generated, Table: t.Label(),
 			Detail: "has rows that were generated or aged for the horizon"})
 	}
+	gain := t.Target - t.SourceRows
+	lacksGrowth := gain >= inspect.MinRows && 2*(rows-t.SourceRows) < gain
 	switch {
-	case t.CountFollows == nil && float64(rows) < 0.9*float64(t.Target):
+	case t.CountFollows == nil && (float64(rows) < 0.9*float64(t.Target) || lacksGrowth):
 		r.Differ(difference.Partial(difference.NotGrown, t.Label(), rows, t.Target))
-	case !t.Grown && rows == t.SourceRows && rows > lookupRows:
+	case !t.Grown && !t.Moved && rows == t.SourceRows && rows > lookupRows:
 		r.Differ(difference.Difference{Kind: difference.NotGrown, Table: t.Label(), Rows: rows,
 			Detail: "has no new rows, because the forecast found no growth in its history"})
 	}

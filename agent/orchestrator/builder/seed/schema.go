@@ -94,6 +94,11 @@ func scanCopy(ctx context.Context, o Options, post []restore.Entry, report *fide
 		return nil, err
 	}
 
+	db.Report = report
+	if post, err = addPartitions(ctx, o, db, post); err != nil {
+		return nil, err
+	}
+
 	tables, err := catalog.Tables(ctx, catalog.On(db.Admin))
 	if err != nil {
 		return nil, err

@@ -16,6 +16,7 @@ import (
 	"foreshadow/agent/orchestrator/builder/fidelity"
 	"foreshadow/agent/orchestrator/builder/generate"
 	"foreshadow/agent/orchestrator/builder/inspect"
+	"foreshadow/agent/orchestrator/builder/invariants"
 	"foreshadow/agent/orchestrator/builder/placeholder"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
@@ -56,6 +57,7 @@ type Options struct {
 	// TimedPolicies means that row security depends on the current time, so a later timestamp could grant access.
 	TimedPolicies bool
 	Storage       map[string]Storage // by "schema.table"; if unset, tables and indexes have no bloat
+	Maintained    []Maintenance      // the tables whose partitions change until the horizon
 	RandomSeed    int64
 	Counters      map[string]int64            // last values by "schema.sequence", for sequences that no column uses
 	Expected      map[string]dataset.Estimate // by "schema.table", for the progress and the order of jobs
@@ -123,8 +125,10 @@ func populate(ctx context.Context, db *dataset.Session, sh *dataset.Schema, o Op
 	facts := inspect.Inspector{DB: db, Schema: sh, Options: inspect.Options{
 		Projection: o.Projection, Deleted: o.Deleted, TimedPolicies: o.TimedPolicies,
 	}}
+	partitions := &retention{db: db, schema: sh, opts: o}
+	rules := &invariants.Checker{DB: db, Schema: sh}
 	err := runInOrder(ctx,
-		constraints.deferExcluded, constraints.deferChecks, load.load,
+		constraints.deferExcluded, constraints.deferChecks, load.load, partitions.plan,
 		facts.ReadCalendars, backdater.Backdate, facts.Inspect)
 	if err != nil {
 		return err
@@ -140,9 +144,9 @@ func populate(ctx context.Context, db *dataset.Session, sh *dataset.Schema, o Op
 		// Prepare the existing rows.
 		rows.Rewind, rows.SetTargets, space.sort, space.spread, rows.TurnOver, rows.Shrink,
 		// Add the new rows.
-		rows.Plan, constraints.start, grow, placeholders.Fill, space.spreadFilled,
+		rows.Plan, rules.Find, constraints.start, grow, placeholders.Fill, space.spreadFilled,
 		// Validation may delete new rows, so the values that depend on them are written afterward.
-		constraints.validate, rows.LinkRevisions, rows.NumberNested, rows.CountChildren,
+		constraints.validate, rows.LinkRevisions, rules.Check, rows.NumberNested, rows.CountChildren, partitions.drop,
 		rows.MeasureFinalFanOuts, constraints.refresh, end.finish)
 }
 

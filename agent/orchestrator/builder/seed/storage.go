@@ -171,7 +171,7 @@ func (s *storage) spreadTables(ctx context.Context, chosen func(*dataset.Table) 
 	})
 	for i, name := range names {
 		if changed[i] {
-			s.resets = append(s.resets, "ALTER TABLE "+s.schema.Relations[name].Name.Sanitize())
+			s.resets = append(s.resets, "ALTER TABLE IF EXISTS "+s.schema.Relations[name].Name.Sanitize())
 		}
 	}
 	return err

@@ -1,17 +1,19 @@
 -- The last partition of a table, and the next ones with the same width and naming. $1 is the table with its key,
 -- $2 whether that has a time type, $3 the days until the last partition ends, and $4 the current key.
+-- If $5 is positive, the next partitions extend the last one by that many seconds.
 , parent AS (
   SELECT c.*, substr($1::text, length(c.label) + 2) AS key, $2::bool AS timed,
     $3::float8 AS days, $4::numeric AS current, nullif(p.partdefid, 0) AS "default"
   FROM relations c JOIN pg_partitioned_table p ON p.partrelid = c.oid
   WHERE starts_with($1::text, c.label || '.') ORDER BY length(c.label) DESC LIMIT 1
-), partitions AS (
+), all_partitions AS (
   SELECT c.*, age(i.xmin) AS age, lower, upper,
     CASE WHEN p.timed THEN extract(epoch FROM upper::timestamptz)::numeric ELSE upper::numeric END AS position
   FROM parent p JOIN pg_inherits i ON i.inhparent = p.oid JOIN relations c ON c.oid = i.inhrelid,
     pg_get_expr(c.relpartbound, 0) bound, substring(bound FROM 'FROM \(''?([-0-9][^'')]*)') lower,
     substring(bound FROM ' TO \(''?([-0-9][^'')]*)') upper
-  WHERE upper IS NOT NULL ORDER BY position DESC LIMIT 24
+  WHERE upper IS NOT NULL
+), partitions AS (SELECT * FROM all_partitions ORDER BY position DESC LIMIT 24
 ), last AS (SELECT * FROM partitions ORDER BY position DESC LIMIT 1
 ), zoned AS MATERIALIZED ( -- the time zone in which the last partition ends at midnight; NULL for types without a time zone
   SELECT l.lower, l.upper, CASE WHEN l.upper ~ ':\d\d[+-]' THEN coalesce(
@@ -47,10 +49,11 @@
   FROM parent p, last l, calendar c, generate_series(0, 20000) k, LATERAL (SELECT c.ends + k * step AS starts) s,
     LATERAL (SELECT ARRAY(SELECT quote_literal(CASE WHEN dates THEN t::date::text WHEN zone IS NULL THEN t::text
       ELSE (t AT TIME ZONE zone)::text END) FROM unnest(ARRAY[starts, c.ends + (k + 1) * step]) t) AS bounds OFFSET 0) b
-  WHERE k <= 1 + extract(epoch FROM localtimestamp + 2 * notice - c.ends) / extract(epoch FROM step)
-    AND starts < localtimestamp + 2 * notice + CASE WHEN p."default" IS NULL OR p.days > 0 THEN '0' ELSE step END
+  WHERE k <= 1 + greatest(extract(epoch FROM localtimestamp + 2 * notice - c.ends), $5::float8) / extract(epoch FROM step)
+    AND CASE WHEN $5 > 0 THEN starts < c.ends + make_interval(secs => $5)
+      ELSE starts < localtimestamp + 2 * notice + CASE WHEN p."default" IS NULL OR p.days > 0 THEN '0' ELSE step END END
     AND (p."default" IS NULL OR starts > (now() AT TIME ZONE coalesce(zone, current_setting('TimeZone'))) + '1 hour')
-  ORDER BY k LIMIT 200)
+  ORDER BY k LIMIT CASE WHEN $5 > 0 THEN 3000 ELSE 200 END)
   UNION ALL
   SELECT k, left(p.relname, 42) || '_p' || replace(starts::text, '-', 'm'), starts::text, (starts + width)::text
   FROM parent p, last l, LATERAL (SELECT CASE WHEN NOT timed THEN l.position - coalesce(l.lower::numeric, 0) END AS width) w,
@@ -60,8 +63,13 @@
     LATERAL (SELECT l.position + k * width AS starts) s
   WHERE NOT timed
 ), gaps AS ( -- Transactions between the creation of consecutive partitions. A job leaves wide and regular gaps.
-  SELECT count(*) FILTER (WHERE gap >= 100) >= 3 AND min(age) <= 1.25 * max(gap) AS scheduled
+  SELECT count(*) FILTER (WHERE gap >= 100) >= 3 AND min(age) <= 1.25 * max(gap) AS scheduled, max(gap) AS widest
   FROM (SELECT age, age::float8 - lag(age) OVER (ORDER BY age) AS gap FROM partitions WHERE age >= 0) g
+), retention AS ( -- If the oldest partition is several runs of the job younger than its table, earlier ones were dropped.
+  SELECT (extract(epoch FROM now()) - first.position) / 86400 + extract(epoch FROM step) / 86400 / 2 AS days
+  FROM parent p JOIN pg_type t ON t.oid = p.reltype, gaps, calendar,
+    (SELECT * FROM all_partitions ORDER BY position LIMIT 1) first
+  WHERE scheduled AND age(t.xmin)::float8 - first.age > 2 * widest
 )
 SELECT json_build_object('Table', p.oid::bigint, 'Name', p.oid::regclass, 'Label', p.label, 'Key', quote_ident(p.key),
   'Last', l.oid::regclass, 'Ends', l.upper,
@@ -84,6 +92,8 @@ SELECT json_build_object('Table', p.oid::bigint, 'Name', p.oid::regclass, 'Label
     ORDER BY k) FROM next),
   'From', (SELECT lower FROM next ORDER BY k LIMIT 1), 'To', (SELECT upper FROM next ORDER BY k DESC LIMIT 1),
   'StepDays', (SELECT extract(epoch FROM step) / 86400 FROM calendar), 'Scheduled', (SELECT scheduled FROM gaps),
+  'Count', (SELECT count(*) FROM all_partitions), 'EndSeconds', l.position,
+  'RetentionDays', (SELECT days FROM retention WHERE days > 0),
   'NoticeDays', coalesce((SELECT extract(epoch FROM notice) / 86400 FROM calendar), 180),
   'Partman', EXISTS (SELECT FROM pg_class t JOIN pg_extension e ON e.extnamespace = t.relnamespace
     WHERE e.extname = 'pg_partman' AND t.relname = ('template_' || p.nspname || '_' || p.relname)::name))

@@ -139,7 +139,7 @@ func (r *Record) ErrorDoubt() string {
 		switch d.Kind {
 		case difference.Sample: // its rows are real, but those that they look up may be missing
 			return r.Err.Code == foreignKeyViolation || r.Err.Code == notNullViolation
-		case difference.Generated, difference.Masked, difference.Excluded:
+		case difference.BrokenRule, difference.Generated, difference.Masked, difference.Excluded:
 			return d.Column == "" || names[d.Column]
 		}
 		return false

@@ -81,7 +81,7 @@ func namesInPlan(p *workload.Probe) difference.Names {
 
 // TouchesIncompleteRows reports whether the verdict can depend on rows or values that the instance lacks.
 func (r *Record) TouchesIncompleteRows() bool {
-	incomplete := r.Differences.Filter(func(d difference.Difference) bool { return d.LacksRows() || d.Column != "" })
+	incomplete := r.Differences.Filter(func(d difference.Difference) bool { return d.LacksRows() || d.HidesValues() })
 	return len(r.Steps) > 0 && len(incomplete.NamedIn(r.touchedNames())) > 0
 }
 
@@ -140,7 +140,8 @@ func questionResult(j *judgment, result objection) objection {
 // judgeDifferences prevents a pass that may be due to the instance's rows.
 func judgeDifferences(j *judgment) {
 	touched := j.Differences.NamedIn(j.touchedNames())
-	for _, kind := range []difference.Kind{difference.Sample, difference.NotGrown, difference.Excluded, difference.Omitted} {
+	for _, kind := range []difference.Kind{difference.Sample, difference.NotGrown, difference.Excluded, difference.Omitted,
+		difference.BrokenRule} {
 		if some := touched.Of(kind); len(some) > 0 {
 			j.addDetail("measured on an instance in which %s", some)
 		}
@@ -194,6 +195,9 @@ func judgeHiddenLosses(j *judgment) {
 
 // hiddenLosses returns the columns whose loss a difference could hide. "" stands for whole rows.
 func (r *Record) hiddenLosses(d difference.Difference, table TableChange) (columns []string) {
+	if d.Kind == difference.BrokenRule {
+		return nil
+	}
 	if d.LacksRows() && d.Rows == 0 {
 		columns = slices.Clone(table.Altered)
 	}
@@ -224,7 +228,7 @@ func (r *Record) hiddenLosses(d difference.Difference, table TableChange) (colum
 // mayHideFault reports whether a step that has succeeded could fail on the primary because of a difference in one of the
 // tables that it uses.
 func (r *Record) mayHideFault(d difference.Difference, step int) bool {
-	if d.Kind == difference.OutdatedSchema {
+	if d.Kind == difference.OutdatedSchema || d.Kind == difference.BrokenRule {
 		return false
 	}
 	if d.LacksAllRows() {

@@ -9,11 +9,13 @@ DECLARE
   part text;
   old {key_type};
   j bigint;
+  created timestamptz;
   new text;
 BEGIN
   FOR i IN REVERSE cardinality(parts)..1 LOOP
     part := parts[i];
-    SELECT x.{key}, copy % nullif(x.copies, 0), x.before + 1 + copy % nullif(x.copies, 0) INTO old, copy, j
+    SELECT x.{key}, copy % nullif(x.copies, 0), x.before + 1 + copy % nullif(x.copies, 0), x.at
+    INTO old, copy, j, created
     FROM {plan} x WHERE x.{key} = {old_key} AND x.period = wanted;
     IF j IS NOT NULL THEN
       new := ({new_key})::text;

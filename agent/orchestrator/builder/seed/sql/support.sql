@@ -93,20 +93,36 @@ CREATE FUNCTION replace_member(v text, path text[], old text, new text) RETURNS 
 $$ SELECT CASE WHEN new IS NULL OR strpos(v, '\u0000') > 0 OR v::jsonb #>> path IS DISTINCT FROM old THEN v
   ELSE jsonb_set(v::jsonb, path, CASE jsonb_typeof(v::jsonb #> path) WHEN 'number' THEN to_jsonb(new::numeric) ELSE to_jsonb(new) END)::text END $$;
 
+-- Writes a number with the digits of an alphabet.
+CREATE FUNCTION digits(n bigint, alphabet text, width integer) RETURNS text LANGUAGE plpgsql IMMUTABLE STRICT AS
+$$
+DECLARE
+  base integer := length(alphabet);
+  written text := '';
+BEGIN
+  FOR i IN 1..width LOOP
+    written := substr(alphabet, (n % base)::integer + 1, 1) || written;
+    n := n / base;
+  END LOOP;
+  RETURN written;
+END
+$$;
+
 -- Replaces the last step of a fixed-width path such as 0001000A.
 CREATE FUNCTION sibling(path text, n bigint, step integer) RETURNS text LANGUAGE sql IMMUTABLE STRICT AS
-$$ SELECT left(path, -step) || (SELECT string_agg(substr('0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ', (n / (36 ^ i)::bigint % 36)::integer + 1, 1), '' ORDER BY i DESC)
-  FROM generate_series(0, step - 1) i) $$;
+$$ SELECT left(path, -step) || foreshadow_seed.digits(n, '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ', step) $$;
 
 -- Bytes of the same length that differ for each n; very short ones become eight bytes long.
 CREATE FUNCTION renew(v bytea, kind text, n bigint) RETURNS bytea LANGUAGE sql IMMUTABLE STRICT AS
 $$ SELECT overlay(v PLACING substr(sha512(convert_to(kind || n, 'UTF8')), 1, least(64, greatest(8, length(v)))) FROM 1) $$;
 
--- A random-looking text of the same length that differs for each n. A UUID remains a UUID.
-CREATE FUNCTION renew(v text, kind text, n bigint) RETURNS text LANGUAGE sql IMMUTABLE STRICT AS
-$$ SELECT left(CASE WHEN v = upper(v) THEN upper(h) ELSE h END || substr(v, 129), length(v))
-  FROM (SELECT encode(sha512(convert_to(kind || n, 'UTF8')), 'hex')) s(hex),
-    LATERAL (SELECT CASE WHEN length(v) = 36 AND v ~* '^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$' THEN left(hex, 32)::uuid::text ELSE hex END) t(h) $$;
+-- Changes each element of a vector by up to 5%, differently for each n. The length stays the same, because applications
+-- often normalize it.
+CREATE FUNCTION nearby(v real[], n bigint) RETURNS real[] LANGUAGE sql IMMUTABLE STRICT AS
+$$ SELECT array_agg(coalesce(moved * scale, 0) ORDER BY i)
+  FROM (SELECT i, moved, sqrt(sum(x::float8 * x) OVER () / nullif(sum(moved * moved) OVER (), 0)) AS scale
+    FROM (SELECT i, x, x * (1 + 0.05::float8 * hashint8(n * 20011 + i) / 2147483648) AS moved
+      FROM unnest(v) WITH ORDINALITY e(x, i)) changed) scaled $$;
 
 -- Shifts a range by whole units or days.
 CREATE FUNCTION bounds(v anyrange) RETURNS text LANGUAGE sql IMMUTABLE AS

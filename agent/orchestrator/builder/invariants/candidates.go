@@ -1,0 +1,132 @@
+package invariants
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/sql/quote"
+	"foreshadow/sql/types"
+)
+
+// rowRules returns the candidates within a row: the forms of its keys, and the order of its times.
+func rowRules(t *dataset.Table, secured bool) *group {
+	g := &group{table: t}
+	for _, c := range t.Columns {
+		if c.Form.Pattern != "" {
+			g.rules = append(g.rules, &rule{column: c, text: "has one form",
+				holds: fmt.Sprintf(`nullif(t.%s::text COLLATE "C", '') ~ %s`, c, quote.Literal(c.Form.Pattern))})
+		}
+		if c.Form.Clock != nil && t.HasCreationTime() && c != t.Time {
+			g.rules = append(g.rules, &rule{column: c, text: "contains the time " + t.Time.Name,
+				holds: fmt.Sprintf("%s BETWEEN %s - interval '1 day' AND %[2]s + interval '1 day'", c.At("t"), t.Time.At("t"))})
+		}
+	}
+
+	times := dataset.Filter(t.Columns, (*dataset.Column).HoldsTime)
+	for _, later := range times {
+		for _, earlier := range times {
+			if earlier == later {
+				continue
+			}
+			r := timeOrder(earlier, "t", later)
+			r.text = "is not before " + earlier.Name
+			if later == t.Time && !later.LastModified || !mayRepair(t, later, secured) {
+				r.repair = ""
+			}
+			g.rules = append(g.rules, r)
+		}
+	}
+	return g
+}
+
+// timeOrder returns the rule that a time of the row t does not precede one of another row, or of the same.
+func timeOrder(earlier *dataset.Column, row string, later *dataset.Column) *rule {
+	return &rule{column: later, holds: later.At("t") + " >= " + earlier.At(row), isAged: earlier.Aged || later.Aged,
+		repair: later.FromTimestamp(earlier.At(row))}
+}
+
+// mayRepair reports whether a column can take another value without affecting a key or a row's visibility.
+func mayRepair(t *dataset.Table, c *dataset.Column, secured bool) bool {
+	mayControlVisibility := c.Pinned || !c.LastModified && (secured || c.InView)
+	return t.Updatable(c) && !c.Excluded && !mayControlVisibility
+}
+
+// referenceRules returns the candidates between a row and the row that it refers to.
+func referenceRules(t *dataset.Table, f *dataset.ForeignKey, secured bool) *group {
+	parent := f.Parent
+	g := &group{table: t, related: parent, on: f.On("p", "t")}
+	if f.Period {
+		return g
+	}
+
+	exists := "p." + f.KeyIdent() + " IS NOT NULL"
+	reference := t.Column(f.Columns[0])
+	if f.Inferred {
+		g.rules = append(g.rules, &rule{column: reference, text: "refers to an existing row of " + parent.Label(),
+			holds: fmt.Sprintf("CASE WHEN t.%s::text NOT IN ('0', '')%s THEN %s END", reference, f.Tagged("t"), exists)})
+	}
+
+	for _, c := range t.Columns {
+		for _, other := range parent.Columns {
+			if slices.Contains(f.Columns, c.Name) || !mayBeCopy(t, c, parent, other) {
+				continue
+			}
+			r := &rule{column: c, varies: true, isAged: c.Aged || other.Aged,
+				text:  fmt.Sprintf("equals %s of the row of %s in %s", other.Name, parent.Label(), reference.Name),
+				holds: fmt.Sprintf("CASE WHEN %s THEN %s IS NOT DISTINCT FROM %s END", exists, comparable(c, "t"), comparable(other, "p"))}
+			if mayRepair(t, c, secured) || mayRedirect(t, c, secured) {
+				r.repair = fmt.Sprintf("p.%s::text::%s", other, c.TypeName)
+			}
+			g.rules = append(g.rules, r)
+		}
+	}
+
+	if t.HasCreationTime() && parent.HasCreationTime() {
+		r := timeOrder(parent.Time, "p", t.Time)
+		r.text = fmt.Sprintf("is not before the creation of the row of %s in %s", parent.Label(), reference.Name)
+		if !mayRepair(t, t.Time, secured) {
+			r.repair = ""
+		}
+		g.rules = append(g.rules, r)
+	}
+	return g
+}
+
+// comparable returns SQL for a column's value in a type that has an equality operator.
+func comparable(c *dataset.Column, row string) string {
+	if c.IsInteger() || c.IsTime() || c.Is(types.UUID, types.Numeric, types.Bool) {
+		return row + "." + c.Ident()
+	}
+	return row + "." + c.Ident() + `::text COLLATE "C"`
+}
+
+// mayBeCopy reports whether the types and names suggest that the column c repeats a column of another table.
+func mayBeCopy(t *dataset.Table, c *dataset.Column, parent *dataset.Table, other *dataset.Column) bool {
+	hasSameType := c.Base == other.Base || c.IsInteger() && other.IsInteger() || c.IsText() && other.IsText()
+	if !hasSameType || c.Excluded || other.Excluded {
+		return false
+	}
+
+	own := t.Reference(c.Name)
+	if theirs := parent.Reference(other.Name); theirs != nil {
+		isKeyOfRow := theirs.Parent == t && theirs.Referenced(other.Name) == c
+		return isKeyOfRow || own != nil && own.Parent == theirs.Parent
+	}
+
+	isOwnTime := c == t.Time || c.LastModified
+	if own != nil || c == t.PrimaryKey() || isOwnTime && c.Name == other.Name {
+		return false
+	}
+	name := strings.ToLower(c.Name)
+	otherName := strings.ToLower(other.Name)
+	return strings.HasSuffix(name, otherName) || strings.HasSuffix(otherName, name)
+}
+
+// mayRedirect reports whether a reference can take another parent without affecting a second reference or a row's
+// visibility.
+func mayRedirect(t *dataset.Table, c *dataset.Column, secured bool) bool {
+	references := dataset.Filter(t.ForeignKeys, func(f *dataset.ForeignKey) bool { return slices.Contains(f.Columns, c.Name) })
+	return len(references) == 1 && references[0].IsPlain() && !t.InKey(c.Name) && !c.Generated && !c.InView && !secured
+}

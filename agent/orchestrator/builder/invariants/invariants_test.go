@@ -1,0 +1,63 @@
+package invariants_test
+
+import (
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/agent/orchestrator/builder/seed"
+	"foreshadow/agent/orchestrator/builder/seed/seedtest"
+	"foreshadow/agent/orchestrator/difference"
+)
+
+// bookkeeping holds in testdata/bookkeeping.sql, and must hold at the horizon.
+var bookkeeping = map[string]string{
+	"the parent's counter is ahead": "SELECT bool_and(number < next_issue) FROM issues JOIN projects p ON p.id = project_id",
+	"the other table's counter is exact": `SELECT bool_and(value = highest) FROM last_numbers
+		JOIN (SELECT project_id, max(number) AS highest FROM reviews GROUP BY 1) r USING (project_id) WHERE usage = 'reviews'`,
+	"the table's counter is ahead": "SELECT nextid - (SELECT max(id) FROM issues) = 5 FROM ids WHERE table_name = 'issues'",
+	"other numbers stay": `SELECT (SELECT nextid = 7 FROM ids WHERE table_name = 'other') AND (SELECT max_issues = 2000 FROM plans)
+		AND (SELECT max(stars) = 6 FROM projects) AND (SELECT max(value) = 0 FROM last_numbers WHERE usage = 'releases')`,
+	"numbers have no gaps": "SELECT bool_and(whole) FROM (SELECT max(number) = count(*) AS whole FROM reviews GROUP BY project_id) s",
+	"copies agree":         "SELECT bool_and(project_slug = slug) FROM issues JOIN projects p ON p.id = project_id",
+	"issues follow their project": `SELECT bool_and(i.created_at >= p.created_at) FROM issues i
+		JOIN projects p ON p.id = project_id`,
+	"runs point to their newest state": `SELECT bool_and(((s.id, s.type) = (state_id, state_type)) IS TRUE) FROM runs r
+		LEFT JOIN (SELECT DISTINCT ON (run_id) * FROM run_states ORDER BY run_id, created DESC, id DESC) s ON run_id = r.id`,
+}
+
+func TestBookkeepingStaysTrueOrIsReported(t *testing.T) {
+	t.Parallel()
+	sql, err := os.ReadFile("testdata/bookkeeping.sql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	source := seedtest.NewSource(t, string(sql))
+	source.Expect(t, source.Database, bookkeeping)
+
+	now := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
+	report := source.Build(t.Context(), t, "later", seed.Options{
+		Projection: dataset.Projection{From: now, To: now.AddDate(0, 0, 90), Targets: map[string]int64{
+			"public.projects": 122, "public.issues": 2200, "public.reviews": 860, "public.last_numbers": 244, "public.runs": 980,
+			"public.run_states": 2850, "public.mirrors": 122,
+		}},
+	})
+	source.Expect(t, "later", bookkeeping)
+
+	var broken []string
+	for _, d := range report.Differences.Of(difference.BrokenRule, difference.NotGrown) {
+		broken = append(broken, d.Subject())
+	}
+	want := []string{"column public.mirrors.slug", "column public.mirrors.code"}
+	if !slices.Equal(broken, want) {
+		t.Errorf("broken rules = %v, want %v; the report is %v", broken, want, report.Rows)
+	}
+
+	report.SummarizeWarnings()
+	const warning = "generated rows break a rule in public.mirrors; see foreshadow.instance_differences"
+	if got := report.Rows[len(report.Rows)-1].Result; got != warning {
+		t.Errorf("warning = %q, want %q", got, warning)
+	}
+}
