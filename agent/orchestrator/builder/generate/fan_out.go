@@ -121,9 +121,16 @@ func (g *Generator) ReportFanOuts(db *dataset.Session, base *dataset.Table) {
 			broken := rule.after - rule.before
 			holds := rule.rows >= inspect.MinRows && usual <= 1-inspect.MatchThreshold
 			expected := usual * float64(rule.added)
-			if holds && float64(broken) > expected+3*math.Sqrt(expected)+(1-inspect.MatchThreshold)*float64(rule.added) {
-				db.Report.BreakRule(t.Label(), was.ref.Columns[0], fmt.Sprintf("breaks a rule: %d "+rule.violation+"; on the source %d%s",
-					rule.after*was.step, parent, rule.before*was.step, estimated))
+			if !holds || float64(broken) <= expected+3*math.Sqrt(expected)+(1-inspect.MatchThreshold)*float64(rule.added) {
+				continue
+			}
+
+			text := fmt.Sprintf("%d "+rule.violation+"; on the source %d%s", rule.after*was.step, parent, rule.before*was.step,
+				estimated)
+			if rule.before == 0 {
+				db.Report.BreakRule(t.Label(), was.ref.Columns[0], "breaks a rule: "+text)
+			} else {
+				db.Reportf(t, fidelity.CheckRule, "%s", text)
 			}
 		}
 	}
