@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"fmt"
 	"strconv"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"foreshadow/agent/shadow/statistics"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/forecast"
+	"foreshadow/sql/types"
 )
 
 func TestUnixTimesCountAsCreationTimes(t *testing.T) {
@@ -38,6 +40,34 @@ func TestUnixTimesCountAsCreationTimes(t *testing.T) {
 	u, err := d.ColumnUses(t.Context(), 7, []forecast.ColumnRequest{{Name: "update_count"}}, "createat")
 	if err != nil || len(u) != 1 || len(u[0].Daily) != 3 || u[0].Daily[2] != 3 {
 		t.Errorf("column uses: %+v, %v; want one with 3 on the third day", u, err)
+	}
+}
+
+func TestTimeInKeyCountsAsCreationTime(t *testing.T) {
+	t.Parallel()
+	d := start(t, t.TempDir())
+	defer d.Close()
+
+	first := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+	for oid, keyAt := range map[uint32]func(ms int64) string{
+		types.UUID: func(ms int64) string { return fmt.Sprintf("%08x-%04x-7abc-8def-0123456789ab", ms>>16, ms&0xffff) },
+		types.Text: func(ms int64) string { return "c" + strconv.FormatInt(ms, 36) + "0000qzrmn831i7rn" },
+	} {
+		var rows [][]change.Value
+		for i := range 60 {
+			rows = append(rows, row(keyAt(first.Add(time.Duration(i)*8*time.Hour).UnixMilli())))
+		}
+		load(t, d, &change.Relation{OID: oid, Schema: "public", Name: fmt.Sprint("t", oid),
+			Columns: []change.Column{{Name: "id", TypeOID: oid, TypMod: -1, AttNum: 1, Key: true}}}, 1, rows...)
+
+		columns, err := d.TimeColumns(t.Context(), oid)
+		if name, hasHistory := forecast.CreatedColumn(columns); err != nil || name != "id" || !hasHistory {
+			t.Errorf("time columns = %+v, %v; want the key, with a history", columns, err)
+		}
+		start, counts, err := d.DailyCounts(t.Context(), oid, "id")
+		if err != nil || !start.Equal(first.Truncate(24*time.Hour)) || len(counts) != 21 || counts[10] != 3 {
+			t.Errorf("daily counts from %v = %v, %v; want 21 days with up to 3 rows", start, counts, err)
+		}
 	}
 }
 
