@@ -307,12 +307,12 @@ func (st *stream) resolve(message *change.Relation, tx *change.Tx) (*relationCac
 	if t.Filter.Holds(tx.CommitLSN, tx.XID) {
 		return k, nil // older than the copy's definition; only the change log needs it
 	}
-	if t.Synced && t.Dropped == 0 && !t.Unlogged {
+	if t.Status() == table.Loaded && !t.Unlogged {
 		if err := st.adapt(t, rel, v, tx); err != nil {
 			return nil, fmt.Errorf("change the table's shape: %w", err)
 		}
 	}
-	if t.Synced && t.Dropped == 0 {
+	if t.Status() == table.Loaded {
 		k.risky = table.Risky(t.Current())
 	}
 	st.tables.cacheRelation(k)

@@ -139,7 +139,7 @@ func (cat *catalog) Note(_ context.Context, oid uint32, note string) error {
 	return cat.tx.run(func() error {
 		t.Note = note
 		t.Changed = true
-		if !t.Synced && !t.AwaitsCopy() { // the change log may miss its changes from now on
+		if !t.Synced && t.Status() != table.AwaitingCopy { // the change log may miss its changes from now on
 			return forgetCopies(cat.file.w, oid)
 		}
 		return nil
@@ -174,7 +174,7 @@ func (cat *catalog) Reshape(_ context.Context, rel *change.Relation, seen *table
 	cat.mu.Lock()
 	defer cat.mu.Unlock()
 	t := cat.tables.all[rel.OID]
-	if cat.journal.open || t == nil || !t.Synced || t.Dropped != 0 {
+	if cat.journal.open || t == nil || t.Status() != table.Loaded {
 		return nil
 	}
 	if t.IsCurrentIn(seen) {

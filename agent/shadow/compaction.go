@@ -80,7 +80,7 @@ func (cp *compactor) nextToCompact() (*table.Table, error) {
 		}
 		cp.noDeltasAt = 0
 		read := !cp.merger.idle() && time.Since(cp.merger.asked[oid]) < recentReadWindow
-		if cheap && (read || !stays) || t.AwaitsCopy() { // the copy's commit would compact it under the lock
+		if cheap && (read || !stays) || t.Status() == table.AwaitingCopy { // the copy's commit would compact it under the lock
 			due = t
 		} else if many, err := t.Writer(cp.file.w).CompactDue(); err != nil {
 			return nil, err

@@ -37,7 +37,7 @@ func (md *metadata) Ahead(oids []uint32, of history.LSN) (name string, until his
 	tables, read := md.tables.committed(), table.Set{}
 	for _, oid := range oids {
 		for _, t := range append(tables.PartsOf(oid), tables[oid]) {
-			if t != nil && t.Synced && t.Dropped == 0 && (t.OID == oid || t.Parts.Has(oid)) {
+			if t != nil && t.Status() == table.Loaded && (t.OID == oid || t.Parts.Has(oid)) {
 				read[t.OID] = t
 			}
 		}

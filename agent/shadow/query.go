@@ -259,7 +259,7 @@ func (rd *reader) columns(oid uint32) (c statistics.Columns, err error) {
 		return c, err
 	}
 	t := rd.tables.committed()[oid]
-	if t == nil || len(t.Gens) == 0 || !t.Synced || t.Dropped != 0 {
+	if t == nil || len(t.Gens) == 0 || t.Status() != table.Loaded {
 		return c, sqlerr.New(sqlerr.UndefinedTable, "the table is not captured")
 	}
 	return statistics.Columns{View: t.Stored().View, Relation: *t.Shape(), Types: t.Current().Types,

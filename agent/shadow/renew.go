@@ -113,7 +113,7 @@ func (ld *loads) renewal(rel *change.Relation, logged bool) (l *Load, begins boo
 	if t == nil || t.Dropped == 0 && t.Unlogged == logged { // the shadow has not yet seen SET LOGGED or UNLOGGED
 		return nil, false, table.ErrMoved
 	}
-	same := t.Synced && t.Dropped == 0 && table.SameShape(t.Shape(), rel)
+	same := t.Status() == table.Loaded && table.SameShape(t.Shape(), rel)
 	next := t.NextGen(rel)
 	if !logged && (!same || !slices.Equal(next.Types, t.Current().Types)) {
 		return &Load{Relation: *rel, Gen: next, loads: ld}, true, nil
@@ -199,7 +199,7 @@ func (r *Renewal) isOutdated(t *table.Table, readAt history.LSN) bool {
 	case r.begins:
 		return len(t.Gens) != generation-1 || !t.Unlogged && t.Dropped == 0
 	}
-	return len(t.Gens) != generation || !t.Synced || t.Dropped != 0
+	return len(t.Gens) != generation || t.Status() != table.Loaded
 }
 
 // findDifferences compares the rows with the table in a snapshot. It fills the temporary table differing, and returns

@@ -235,7 +235,7 @@ func (rt *retention) expireUpTo(oid uint32, upTo table.Mark) error {
 	if rt.journal.open || oid != noTable && t == nil {
 		return nil
 	}
-	if t != nil && (t.AwaitsCopy() || t.Dropped != 0) { // a dropped table can return
+	if t != nil && (t.Status() == table.AwaitingCopy || t.Dropped != 0) { // a dropped table can return
 		if copying, err := hasCopy(rt.file.w, oid); err != nil || copying {
 			return err
 		}

@@ -203,7 +203,7 @@ func (lb *labels) invalidateAmbiguous(e *table.Relabeling, labels rewrites, doub
 	}
 
 	for _, t := range lb.tables.all {
-		if !t.Synced || t.Dropped != 0 {
+		if t.Status() != table.Loaded {
 			continue
 		}
 		lost, err := lb.receivedAmbiguous(t, doubted, e, again)

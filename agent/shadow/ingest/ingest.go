@@ -436,9 +436,9 @@ func (g *Ingest) noteSkipped(ctx context.Context, cat capture.Catalog, refused m
 
 		switch {
 		case t.Excluded != "": // intended, so the status does not report it
-			skip[oid], note = true, "not captured: "+t.Excluded
+			skip[oid], note = true, table.NotCapturedNote(t.Excluded)
 		case reason != "":
-			skip[oid], note = true, "not captured: "+reason
+			skip[oid], note = true, table.NotCapturedNote(reason)
 			left = append(left, name+" ("+reason+")")
 			if !before[oid] {
 				g.o.Log.Warn("table is not captured", "table", name, "reason", reason)

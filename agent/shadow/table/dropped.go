@@ -10,7 +10,7 @@ func (t *Table) DroppedIn(s Span) bool {
 
 // CreatedAfter reports whether the table exists, and was first copied after the start of a span.
 func (t *Table) CreatedAfter(s Span) bool {
-	return t.Dropped == 0 && t.Synced && len(t.Epochs) > 0 && !atOrAfter(s.From, t.Epochs[0].In)
+	return t.Status() == Loaded && len(t.Epochs) > 0 && !atOrAfter(s.From, t.Epochs[0].In)
 }
 
 // Restore turns the omitted Transition of target into the insertion of the rows that h, a dropped table, had at the

@@ -351,7 +351,7 @@ func (e *Eraser) load() error {
 // check fails if the selection cannot be erased from the table.
 func (e *Eraser) check() error {
 	t := e.Table
-	if t.AwaitsCopy() {
+	if t.Status() == AwaitingCopy {
 		return sqlerr.New(sqlerr.ObjectInUse, "table %q is being copied from the primary", t.Latest().Name).
 			WithHint("Try again when foreshadow.operations shows the copy as done.")
 	}

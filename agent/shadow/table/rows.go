@@ -33,7 +33,7 @@ func (h History) Rows(p history.Ref) (Rows, error) {
 	lost := h.t.Lost != nil && !isNow(p.AsOf) && (!h.t.LostBefore(h.t.Expired) || len(h.t.Held) > 0)
 	if lost && !atOrBefore(p.AsOf, h.t.Lost.Looked) {
 		return Rows{}, sqlerr.New(sqlerr.SnapshotTooOld, "no history for table %q after %s%s", h.t.Shape().Name,
-			formatTime(h.t.Lost.Looked.Time), reason(h.t.Note)).
+			formatTime(h.t.Lost.Looked.Time), h.t.reason()).
 			WithDetail("Its changes after position %s are not known, so it must be copied from the primary again.",
 				h.t.Lost.Looked.LSN).
 			WithHint("Use an earlier AS OF time, or try again when foreshadow.operations shows the copy as done.")
@@ -45,8 +45,9 @@ func (h History) Rows(p history.Ref) (Rows, error) {
 	}
 	if !h.t.Synced && !lost {
 		state, hint := "is being copied from the primary", "Try again when foreshadow.operations shows the copy as done."
-		if why := reason(h.t.Note); why != "" {
-			state, hint = "cannot be read now"+why, "Run foreshadow check to see what capturing the table requires."
+		if h.t.Status() == NotCaptured {
+			state = "cannot be read now" + h.t.reason()
+			hint = "Run foreshadow check to see what capturing the table requires."
 		}
 		return Rows{}, sqlerr.New(sqlerr.ObjectNotInState, "table %q %s", h.t.Shape().Name, state).
 			WithHint("%s", hint)
@@ -86,14 +87,6 @@ func (h History) Rows(p history.Ref) (Rows, error) {
 		return Rows{}, err
 	}
 	return h.asOf(h.t.Epochs.indexAt(at), at, false)
-}
-
-// reason returns a suffix for errors that explains from its note why a table is not captured, or "".
-func reason(note string) string {
-	if !strings.HasPrefix(note, "not captured") {
-		return ""
-	}
-	return " (" + note + ")"
 }
 
 func named(rel *change.Relation, g *Generation) Rows {

@@ -298,7 +298,7 @@ func (s Set) RelationsAt(at history.LSN) []change.Relation {
 	}
 	return s.relations(func(t *Table) bool {
 		isNew := len(then) > 0 && t.Since > at && t.Expired <= at && !then[QualifiedName(t.Shape())]
-		return !isNew && (t.Synced || t.Lost != nil && !t.Unlogged && reason(t.Note) == "")
+		return !isNew && (t.Synced || t.Lost != nil && !t.Unlogged && t.Status() != NotCaptured)
 	})
 }
 

@@ -203,11 +203,6 @@ func (t *Table) Lose(stored, looked Mark) {
 	t.Synced, t.Changed = false, true
 }
 
-// AwaitsCopy reports whether the table is captured, but its rows are not loaded.
-func (t *Table) AwaitsCopy() bool {
-	return !t.Synced && t.Dropped == 0 && !t.Unlogged && reason(t.Note) == ""
-}
-
 // BackdateLoss moves the start of a loss back to a catalog poll.
 func (t *Table) BackdateLoss(looked Mark) {
 	if in := t.Epochs.Last().In; in.After(looked) {

@@ -75,7 +75,7 @@ func (h History) Transition(s Span) (tr Transition, err error) {
 		!s.Logged && atOrBefore(s.To, t.Epochs.Last().Last)) {
 		return tr, nil
 	}
-	if t.Synced && t.Dropped == 0 && len(t.Epochs) > 0 {
+	if t.Status() == Loaded && len(t.Epochs) > 0 {
 		if err := h.readCurrent(&tr, h.currentProjection()); err != nil {
 			return tr, err
 		}
@@ -145,7 +145,7 @@ func (h History) omission(s Span) string {
 	case t.Dropped != 0:
 		return "no longer exists on the primary"
 	case !t.Synced || len(t.Epochs) == 0:
-		return "is being copied or is not captured" + reason(t.Note)
+		return "is being copied or is not captured" + t.reason()
 	case t.Expired < t.Since && !atOrAfter(s.From, Mark{t.Since, t.SinceTime}):
 		return "was created or first copied after the start of the range, at " + formatTime(t.SinceTime)
 	case s.Reread && !s.Named:
