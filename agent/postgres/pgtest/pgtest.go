@@ -300,3 +300,8 @@ func texts(row [][]byte) []string {
 //
 //go:embed traps.sql
 var Traps string
+
+// Unplannable creates the tables indexed, analyzed and checked, on which the agent's sessions cannot plan a query.
+//
+//go:embed unplannable.sql
+var Unplannable string

@@ -31,6 +31,8 @@ type Copied struct {
 	Pages    uint32        // pages in the file
 	PageSize int64         // bytes per page, including its TOAST data
 	Distinct []string      // columns in which, by the statistics, nearly all values differ
+	// Unplannable means that the table can be read only as a whole; see TableSnapshot.CanPlan.
+	Unplannable bool
 	Bounds
 }
 
@@ -171,8 +173,13 @@ func (r *TableReader) lock(ctx context.Context, oid uint32, name string, in *Slo
 		return false, err
 	}
 	r.Relation = t.Relation
-	same, err = readsColumns(ctx, r.leader, name, &r.Relation)
-	return same, r.classify(err, true)
+	if same, err = readsColumns(ctx, r.leader, name, &r.Relation); !same || err != nil {
+		return false, r.classify(err, true)
+	}
+
+	plannable, err := canPlan(ctx, r.leader, name)
+	r.Unplannable = !plannable
+	return true, err
 }
 
 // beginSQL starts a transaction in an exported snapshot or, if in is nil, in a new one taken by its first query.
@@ -210,7 +217,8 @@ type Rows struct {
 	rawText bool // text comes in the server's encoding
 }
 
-// Read reads the rows of some pages. Concurrent calls use a session each.
+// Read reads the rows of some pages. Concurrent calls use a session each. If the table is Unplannable, at must be Whole,
+// and all values arrive as text.
 func (r *TableReader) Read(ctx context.Context, at change.Extent, rows Rows) error {
 	where := " WHERE " + SetPrintingPath
 	if at != r.Whole {
@@ -220,6 +228,7 @@ func (r *TableReader) Read(ctx context.Context, at change.Extent, rows Rows) err
 }
 
 // ReadKeys reads the rows with these keys from these pages. Each key is a full row of which only key columns are used.
+// The table must not be Unplannable.
 func (r *TableReader) ReadKeys(ctx context.Context, keys [][]change.Value, in []change.Extent, rows Rows) error {
 	var names, arrays, casts, match, places []string
 	for i, c := range r.Relation.Columns {
@@ -332,26 +341,15 @@ func (r *TableReader) copyOnSession(ctx context.Context, from string, rows Rows)
 
 // copyOn checks the table's current name before and after the COPY. If it changed, the rows may be another table's.
 func (r *TableReader) copyOn(ctx context.Context, c *pgx.Conn, from string, rows Rows) error {
-	w := &tuples{messages: messagesOf(c.PgConn()), row: rows.Each, values: make([]change.Value, len(rows.Binary)),
-		states: make([]change.State, len(rows.Binary))}
-	for i, b := range rows.Binary {
-		w.states[i] = change.Set
-		if b {
-			w.states[i] = change.Binary
-		}
-	}
-
 	name, err := currentName(ctx, c, r.Relation.OID)
 	if err != nil {
 		return err
 	}
-	query := "SELECT " + r.selectList(&rows) + " FROM ONLY " + name + " t" + from
 	err = inSavepoint(ctx, c, func() error {
-		if _, err := c.PgConn().CopyTo(ctx, w, "COPY ("+query+" "+conninfo.Own+") TO STDOUT (FORMAT binary)"); err != nil {
-			return err
+		if r.Unplannable {
+			return copyUnplanned(ctx, c, name, &r.Relation, rows)
 		}
-		_, err := c.Exec(ctx, printingEnds)
-		return err
+		return copyQuery(ctx, c, "SELECT "+r.selectList(&rows)+" FROM ONLY "+name+" t"+from, rows)
 	})
 
 	if now, e := currentName(ctx, c, r.Relation.OID); e == nil && now != name {
@@ -361,6 +359,24 @@ func (r *TableReader) copyOn(ctx context.Context, c *pgx.Conn, from string, rows
 		return fmt.Errorf("copy %s: %w", name, r.classify(err, rows.rawText))
 	}
 	return nil
+}
+
+// copyQuery reads the result of a query in binary format.
+func copyQuery(ctx context.Context, c *pgx.Conn, query string, rows Rows) error {
+	w := &tuples{messages: messagesOf(c.PgConn()), row: rows.Each, values: make([]change.Value, len(rows.Binary)),
+		states: make([]change.State, len(rows.Binary))}
+	for i, b := range rows.Binary {
+		w.states[i] = change.Set
+		if b {
+			w.states[i] = change.Binary
+		}
+	}
+
+	if _, err := c.PgConn().CopyTo(ctx, w, "COPY ("+query+" "+conninfo.Own+") TO STDOUT (FORMAT binary)"); err != nil {
+		return err
+	}
+	_, err := c.Exec(ctx, printingEnds)
+	return err
 }
 
 // inSavepoint lets the transaction keep its locks and its snapshot after an error.

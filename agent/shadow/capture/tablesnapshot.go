@@ -196,6 +196,11 @@ func (l *TableSnapshot) ReadTable(ctx context.Context, t *Table, row func([]chan
 	case !same:
 		return errRenamed
 	}
+
+	if !t.view && len(t.Relation.Columns) > 0 { // COPY accepts neither a materialized view nor an empty column list
+		return l.copyTable(ctx, t, row)
+	}
+
 	out := make([]change.Value, len(t.Relation.Columns))
 	sql := "SELECT " + strings.Join(columnList(&t.Relation), ", ") + " FROM ONLY " + t.sqlName + " t WHERE "
 	if t.Populated {

@@ -333,6 +333,10 @@ func evenPart(r *capture.Copied, part int64, workers int) int64 {
 // splitPages divides the pages that are not in done, which is sorted, into parts of about this size. The last part
 // has no upper bound, because the table may grow.
 func splitPages(r *capture.Copied, done []change.Extent, bytes int64) (left []change.Extent) {
+	if r.Unplannable {
+		return []change.Extent{r.Whole}
+	}
+
 	step := uint32(max(1, bytes/max(1, r.PageSize)))
 	from := uint32(0)
 	cut := func(to uint32) {

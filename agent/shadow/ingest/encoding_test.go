@@ -19,6 +19,7 @@ func TestUnconvertibleTextDoesNotStopCapture(t *testing.T) {
 	for _, c := range []struct{ encoding, copied, streamed, want string }{
 		{"SQL_ASCII", `E'caf\303\251'), (2, E'caf\351'`, `E'na\357ve'`, `café caf\351 na\357ve`},
 		{"WIN1252", `E'caf\351'), (2, E'\201\\\351'`, `E'\200\215'`, `café \201\é €\215`},
+		{"WIN1250", `E'caf\351'), (2, E'\201\\\351'`, `E'\200'`, `café \201\é €`},
 		{"EUC_JP", `E'\244\242'), (2, E'\365\241'`, `E'x\365\242'`, `あ \365\241 x\365\242`},
 	} {
 		t.Run(c.encoding, func(t *testing.T) {
@@ -26,6 +27,9 @@ func TestUnconvertibleTextDoesNotStopCapture(t *testing.T) {
 			pg.Exec(t, "postgres", fmt.Sprintf("CREATE DATABASE %s ENCODING '%s' LC_COLLATE 'C' LC_CTYPE 'C' TEMPLATE template0", db, c.encoding))
 			pg.Exec(t, db, "CREATE TABLE odd (id int PRIMARY KEY, v text); CREATE TABLE fine (id int PRIMARY KEY, v text); CREATE TYPE mood AS ENUM ('a', 'b'); CREATE TABLE sick (m mood)")
 			pg.Exec(t, db, "INSERT INTO odd VALUES (1, "+c.copied+"); INSERT INTO fine VALUES (1, 'before'); INSERT INTO sick VALUES ('b'); DELETE FROM pg_enum WHERE enumlabel = 'b'")
+			if c.encoding == "WIN1250" { // the table is copied without the planner
+				pg.Exec(t, db, pgtest.Unplannable+"CREATE STATISTICS odd_sizes ON (size(v)) FROM odd")
+			}
 			a := launchOn(t, pg, t.TempDir(), pg.DSN("postgres", db), 0)
 			a.ready()
 			pg.Exec(t, db, "INSERT INTO odd VALUES (3, "+c.streamed+"); INSERT INTO fine VALUES (2, 'after')")

@@ -92,6 +92,8 @@ func (c *copier) openInterrupted(ctx context.Context, t *capture.Table) (*interr
 		x.unusable = "it was not published continuously"
 	case load.Relation.Identity == change.IdentityNothing || !t.HasIdentity():
 		x.unusable = "it has no replica identity"
+	case r.Unplannable:
+		x.unusable = "the primary can read it only as a whole"
 	case r.Whole.File != load.Done[0].File:
 		x.unusable = "it has been rewritten or truncated"
 	case !isUnaltered(&load.Relation, &r.Relation):

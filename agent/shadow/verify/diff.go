@@ -72,14 +72,7 @@ func (v *Verifier) findDifferences(ctx context.Context, l *capture.TableSnapshot
 	rows := map[uint64]*rowCount{}
 	key := table.PrimaryKey(rel)
 	shown := shownColumns(rel, key)
-	if err := fetchPrimary(ctx, l, j, shown, wanted, rows); err != nil {
-		return err
-	}
-
-	err := side.rows(ctx, func(r *shadowRow) {
-		if !wanted[r.hash&(buckets-1)] {
-			return
-		}
+	countOf := func(r *hashedRow) *rowCount {
 		f := rows[r.hash]
 		if f == nil {
 			f = &rowCount{}
@@ -91,7 +84,27 @@ func (v *Verifier) findDifferences(ctx context.Context, l *capture.TableSnapshot
 			}
 			rows[r.hash] = f
 		}
-		f.shadow += r.times
+		return f
+	}
+
+	var err error
+	if j.plannable {
+		err = fetchPrimary(ctx, l, j, shown, wanted, rows)
+	} else {
+		err = hashPrimary(ctx, l, &j.table, func(r *hashedRow) {
+			if wanted[r.hash&(buckets-1)] {
+				countOf(r).primary++
+			}
+		})
+	}
+	if err != nil {
+		return err
+	}
+
+	err = side.rows(ctx, func(r *hashedRow) {
+		if wanted[r.hash&(buckets-1)] {
+			countOf(r).shadow += r.times
+		}
 	})
 	if err != nil {
 		return err

@@ -56,7 +56,7 @@ const maxTimeouts = 3
 // nextPiece returns the next piece to compare: the whole table, unless it is large and has a suitable indexed column.
 func (v *Verifier) nextPiece(ctx context.Context, l *capture.TableSnapshot, j *job) (piece, error) {
 	whole := piece{column: -1}
-	if !j.alone {
+	if !j.alone || !j.plannable {
 		return whole, nil
 	}
 	key, err := pieceColumn(ctx, l, j.table.Relation.OID)

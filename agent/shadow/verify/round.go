@@ -31,6 +31,12 @@ type sum struct {
 	hash uint64
 }
 
+func addRow(sums []sum, r *hashedRow) {
+	s := &sums[r.hash&(buckets-1)]
+	s.rows += r.times
+	s.hash += r.hash * uint64(r.times)
+}
+
 // compareTogether compares some tables, or a piece of one, in one snapshot of the primary. A failure that concerns
 // one table only is noted in its job.
 func (v *Verifier) compareTogether(ctx context.Context, jobs []*job) error {
@@ -148,6 +154,9 @@ func columnNames(columns []change.Column) []string {
 
 // sumPrimary computes the checksums of a table's next piece in one pass over its rows.
 func (v *Verifier) sumPrimary(ctx context.Context, l *capture.TableSnapshot, j *job) (err error) {
+	if j.plannable, err = l.CanPlan(ctx, &j.table); err != nil {
+		return err
+	}
 	if j.piece, err = v.nextPiece(ctx, l, j); err != nil {
 		return err
 	}
@@ -158,10 +167,14 @@ func (v *Verifier) sumPrimary(ctx context.Context, l *capture.TableSnapshot, j *
 		j.diff = differences{}
 	}
 
+	j.primary = make([]sum, buckets)
+	if !j.plannable {
+		return hashPrimary(ctx, l, &j.table, func(r *hashedRow) { addRow(j.primary, r) })
+	}
+
 	sql := fmt.Sprintf("SELECT h & %d, count(*), sum(h) FROM (SELECT %s AS h FROM ONLY %s%s OFFSET 0) t GROUP BY 1",
 		buckets-1,
 		rowSQL(columnNames(j.table.Relation.Columns), l.Encoding), j.table.SQLName(), j.piece.onPrimary(&j.table))
-	j.primary = make([]sum, buckets)
 	return l.Rows(ctx, sql, func(r [][]byte) error {
 		bucket, err := strconv.Atoi(string(r[0]))
 		if err != nil || bucket < 0 || bucket >= buckets {
@@ -222,11 +235,7 @@ func (v *Verifier) compareTable(ctx context.Context, l *capture.TableSnapshot, j
 	side := &shadowSide{store: v.o.Store, sql: seen.SQL + j.piece.condition(" AND ",
 		fmt.Sprintf("c%d", j.piece.column)), columns: len(j.table.Relation.Columns), hash: hasher{encoding: l.Encoding}}
 	sums := make([]sum, buckets)
-	if err := side.rows(ctx, func(r *shadowRow) {
-		s := &sums[r.hash&(buckets-1)]
-		s.rows += r.times
-		s.hash += r.hash * uint64(r.times)
-	}); err != nil {
+	if err := side.rows(ctx, func(r *hashedRow) { addRow(sums, r) }); err != nil {
 		return err
 	}
 	if err := v.findDifferences(ctx, l, j, side, sums); err != nil {

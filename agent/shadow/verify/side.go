@@ -9,6 +9,8 @@ import (
 	"strconv"
 
 	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/pgwire/encode"
 	"foreshadow/sql/history"
 	"foreshadow/sql/quote"
@@ -22,8 +24,8 @@ type shadowSide struct {
 	hash    hasher
 }
 
-// shadowRow is a row version, valid until the next one is read. A nil value is NULL, and times is the row's count.
-type shadowRow struct {
+// hashedRow is a row version, valid until the next one is read. A nil value is NULL, and times is the row's count.
+type hashedRow struct {
 	values [][]byte
 	hash   uint64
 	times  int64
@@ -32,20 +34,32 @@ type shadowRow struct {
 // textSettings match those that capture pins for the stream.
 var textSettings = map[string]string{"TimeZone": "UTC", "DateStyle": "ISO, YMD", "IntervalStyle": "postgres"}
 
-func (s *shadowSide) rows(ctx context.Context, row func(*shadowRow)) error {
+func (s *shadowSide) rows(ctx context.Context, row func(*hashedRow)) error {
 	rows, err := s.store.Query(ctx, history.Query{SQL: s.sql})
 	if err != nil {
 		return err
 	}
 	defer rows.Close()
-	var r shadowRow
+	var r hashedRow
 	return encode.TextRows(ctx, rows.Fields(), rows, textSettings, func(values [][]byte) {
-		r.values, r.hash = values[:s.columns], 0
+		r.values = values[:s.columns]
 		r.times, _ = strconv.ParseInt(string(values[s.columns]), 10, 64) // an integer column
-		for _, v := range r.values {
-			r.hash = s.hash.value(v, r.hash)
-		}
+		r.hash = s.hash.row(r.values)
 		row(&r)
+	})
+}
+
+// hashPrimary reads all rows of a table on which the primary cannot plan a query, and hashes them in the agent.
+func hashPrimary(ctx context.Context, l *capture.TableSnapshot, t *capture.Table, row func(*hashedRow)) error {
+	h := hasher{encoding: l.Encoding}
+	r := hashedRow{values: make([][]byte, len(t.Relation.Columns)), times: 1}
+	return l.ReadTable(ctx, t, func(values []change.Value) error {
+		for i, v := range values {
+			r.values[i] = v.Text
+		}
+		r.hash = h.row(r.values)
+		row(&r)
+		return nil
 	})
 }
 
@@ -82,6 +96,13 @@ func rowSQL(columns []string, encoding string) string {
 type hasher struct {
 	encoding string
 	buf      []byte
+}
+
+func (h *hasher) row(values [][]byte) (hash uint64) {
+	for _, v := range values {
+		hash = h.value(v, hash)
+	}
+	return hash
 }
 
 // value hashes a value in PostgreSQL's text format; nil is NULL.

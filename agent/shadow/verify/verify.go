@@ -236,6 +236,8 @@ type job struct {
 	primary  []sum
 	piece    piece
 	diff     differences
+
+	plannable bool // the primary computes the hashes; otherwise it sends all rows
 }
 
 func (v *Verifier) jobs(ctx context.Context, oids []uint32) ([]*job, error) {

@@ -341,6 +341,14 @@ func TestExtremesOfAllTypesCompareEqual(t *testing.T) {
 	w.want("kinds", Different, 2, "(id)=(2): differs in f8, comp; (id)=(5): differs in f8")
 }
 
+func TestTablesWhoseFunctionsNeedSearchPathAreCompared(t *testing.T) {
+	t.Parallel()
+	w := start(t, pgtest.Start(t), pgtest.Unplannable, Options{})
+	w.want("checked", Equal, 0, "")
+	w.hidden("foreshadow", "indexed", "UPDATE indexed SET v = NULL WHERE id = 5")
+	w.want("indexed", Different, 1, "(id)=(5): differs in v")
+}
+
 func TestPiecesCoverLargeTable(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
