@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/builder/seed"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/sql/history"
 )
@@ -19,6 +20,33 @@ const listConstraints = `SELECT concat_ws(' ', conname, pg_get_constraintdef(oid
 	UNION ALL SELECT typname FROM pg_type WHERE typnotnull
 	UNION ALL SELECT concat_ws(' ', table_name, column_name, is_nullable, column_default) FROM information_schema.columns
 	WHERE table_schema = 'public' ORDER BY 1`
+
+func TestUncapturedTableIsADifference(t *testing.T) {
+	t.Parallel()
+	p := newPrimary(t, "CREATE TABLE missed (id int); CREATE TABLE hidden (id int); CREATE UNLOGGED TABLE cache (id int)")
+	_, pre, post, err := p.SchemaDump(within(t), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.CreateDatabase(t, "built")
+	if err := (bare{p}).Load(within(t), "built", pre, true); err != nil {
+		t.Fatal(err)
+	}
+
+	report, err := seed.Build(within(t), seed.Options{Server: bare{p}, Database: "built", Post: post,
+		Excluded: history.Exclusions{{Schema: "public", Table: "hidden"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, d := range report.Differences {
+		got = append(got, d.String())
+	}
+	want := []string{"public.hidden is excluded by source.exclude", "public.missed is empty, because its rows were not captured"}
+	if !slices.Equal(got, want) {
+		t.Errorf("differences = %q, want %q", got, want)
+	}
+}
 
 func TestPlaceholdersSatisfyConstraintsOfExcludedColumns(t *testing.T) {
 	t.Parallel()

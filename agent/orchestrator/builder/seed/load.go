@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/quote"
@@ -49,7 +50,9 @@ func (l *loader) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	l.noteEmpty()
+	if err := l.reportEmpty(ctx); err != nil {
+		return err
+	}
 	return l.noteLargeObjects(ctx)
 }
 
@@ -147,8 +150,9 @@ func loadError(table string, err error) error {
 	return fmt.Errorf("load %s: %w", table, err)
 }
 
-func (l *loader) noteEmpty() {
-	had := map[string]bool{}
+// reportEmpty reports the tables for which the store has no rows. omitExcluded has reported the excluded ones.
+func (l *loader) reportEmpty(ctx context.Context) error {
+	had := map[string]bool{} // loaded or excluded
 	whole := map[*dataset.Table]bool{}
 	for _, r := range l.opts.Relations {
 		name := r.Schema + "." + r.Name
@@ -157,11 +161,39 @@ func (l *loader) noteEmpty() {
 			whole[place.Root] = true
 		}
 	}
+	for _, e := range l.schema.Excluded {
+		had[e.Table] = had[e.Table] || e.Empty
+	}
+
 	for _, name := range slices.Sorted(maps.Keys(l.schema.Relations)) {
 		if place := l.schema.Relations[name]; !had[name] && !place.Whole && !whole[place.Root] {
-			l.db.Report.Note(name, "empty: the table is newer than the instance's rows, or was not captured")
+			if err := l.reportUncaptured(ctx, name, place.Name.Sanitize()); err != nil {
+				return err
+			}
 		}
 	}
+	return nil
+}
+
+// reportUncaptured records a difference, unless the table is unlogged or CREATE EXTENSION has filled it.
+func (l *loader) reportUncaptured(ctx context.Context, name, ident string) error {
+	var unlogged, filled bool
+	sql := "SELECT relpersistence = 'u', EXISTS (SELECT FROM ONLY " + ident + ") FROM pg_class WHERE oid = $1::regclass"
+	if err := l.db.QueryRow(ctx, sql, ident).Scan(&unlogged, &filled); err != nil {
+		return loadError(name, err)
+	}
+
+	const note = "empty: the table is newer than the instance's rows, or was not captured"
+	switch {
+	case filled:
+		l.db.Report.Note(name, "not captured: the table has only the rows that its extension creates")
+	case unlogged:
+		l.db.Report.Note(name, note)
+	default:
+		d := difference.Difference{Kind: difference.Omitted, Table: name, Detail: "is empty, because its rows were not captured"}
+		l.db.Report.OmitAs(d, name, note)
+	}
+	return nil
 }
 
 // noteLargeObjects reports the columns that may refer to large objects, which are not captured.
