@@ -149,7 +149,7 @@ func (a *Agent) openEngine() (err error) {
 		Policies: a.runtime, Rehearsals: a.rehearser, Erasures: a.erasures, Limits: a.settings.Instances,
 		ObjectStorage: a.settings.Storage.URL != ""})
 	o := engine.Options{Logins: a.logins, Governance: login.AuditedGovernance{Logins: a.logins}, Planner: planner,
-		Summary: governance.Summary, ErasedKeys: a.erasures.Keys,
+		Summary: governance.SummaryWithCopies(a.masker), ErasedKeys: a.erasures.Keys,
 		Instances: instances, Rehearser: frontend.NewRehearser(a.rehearser, a.advisor, instances), Notices: a.notices,
 		Evidence: governance.NewSnapshotter(a.snapshots, a.cluster), SystemID: a.databases.SystemID, Copies: instances,
 		OmitSummary: a.settings.Server.ProposalColumns == 5,

@@ -92,6 +92,25 @@ func TestMaskingSuggestionsIncludeNewTablesAndColumns(t *testing.T) {
 			}
 		}
 	}
+
+	checkSummaryNamesCopies(t, d)
+}
+
+func checkSummaryNamesCopies(t *testing.T, d *dev) {
+	d.decide(t, "MASK COLUMN customers.email USING email, MASK COLUMN leads.contact USING keep")
+	request := d.propose(t, "alice", "CREATE PREDICTIVE INSTANCE copied")
+	const want = "masking_suggestions): public.customers.about (email); public.orders.contact (email); public.orders.ship_to (email)"
+	view := "SELECT summary FROM foreshadow.requests WHERE request_id = " + request
+	for _, sql := range []string{"SHOW REQUEST " + request + " SUMMARY", view} {
+		out, err := d.psql(t, "bob", "shop", "-At", "-c", sql)
+		got := strings.Join(strings.Fields(out), " ")
+		if err != nil || !strings.Contains(got+" state:", want+" state:") || strings.Contains(got, "plantedmail") {
+			t.Errorf("%s = %s, %v; want exactly these copies, and no values: %s", sql, got, err, want)
+		}
+	}
+	if got := d.value(t, "analyst", "shop", view); strings.Contains(got, "copies") {
+		t.Errorf("summary for a reader = %s, want nothing that is derived from rows", got)
+	}
 }
 
 // decide proposes a statement, approves it by both accounts, and waits until it is executed.

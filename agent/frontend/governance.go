@@ -19,10 +19,15 @@ import (
 
 func (v Views) requests(ctx context.Context, login engine.Login) (rows [][]any, err error) {
 	told, err := login.Redact(ctx, v.o.Cluster.Local.Requests()...)
+	summarize := governance.SummaryWithCopies(v.o.Masker)
 	for _, r := range told {
+		described := governance.Summary(r)
+		if r.Phase == state.Pending { // reading rows for every past request would be slow
+			described = summarize(ctx, login, r)
+		}
 		rows = append(rows, []any{int64(r.ID), string(r.Phase), r.Title(), r.Target.String(), nullIfZero(r.Statement), r.Proposer,
 			r.ProposedAt.Time(), r.ExpiresAt.Time(), r.Hash, nullIfZero(r.Plan), nullIfZero(v.o.Cluster.Local.Missing(r.ID)),
-			nullIfZero(int64(r.Fence)), nullIfZero(r.Message), nullIfZero(governance.Summary(r).String())})
+			nullIfZero(int64(r.Fence)), nullIfZero(r.Message), nullIfZero(described.String())})
 	}
 	return rows, err
 }

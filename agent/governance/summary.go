@@ -1,12 +1,15 @@
 package governance
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"maps"
 
+	"foreshadow/agent/orchestrator/builder/masking/rules"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/cluster/state"
+	"foreshadow/sql/engine"
 	"foreshadow/sql/summary"
 )
 
@@ -33,6 +36,32 @@ func Summary(r state.Request) (s summary.Items) {
 		s.List(stored)
 	}
 	return s
+}
+
+// SummaryWithCopies returns a function that adds to Summary a warning about unmasked copies of masked columns. The warning
+// is derived from rows, so only account members get it.
+func SummaryWithCopies(masker rules.Masker) func(context.Context, engine.Login, state.Request) summary.Items {
+	return func(ctx context.Context, login engine.Login, r state.Request) summary.Items {
+		s := Summary(r)
+		if c := instanceOf(r); c != nil && c.Masking != nil && login.Account != "" {
+			if warning := masker.WarnOfCopies(ctx, r, *c.Masking); warning != "" {
+				s.Add("warning: %s", warning)
+			}
+		}
+		return s
+	}
+}
+
+// instanceOf returns the instance that a request builds, or nil.
+func instanceOf(r state.Request) *plan.InstanceConfig {
+	decoded, _, _ := decodePlan(r) // Summary reports the error
+	switch p := decoded.(type) {
+	case *plan.InstanceConfig:
+		return p
+	case *plan.Alteration:
+		return p.Build
+	}
+	return nil
 }
 
 // decodePlan returns a request's plan as the struct of its kind, and as it is stored. A key that the struct lacks is an

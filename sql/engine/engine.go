@@ -67,7 +67,7 @@ type Options struct {
 	MaxQueries   int  // concurrently computing shadow queries; default two per core
 	OmitSummary  bool // proposals return five columns
 	// Summary describes a request for its approvers. Governance requires it.
-	Summary func(state.Request) summary.Items
+	Summary func(context.Context, Login, state.Request) summary.Items
 	// Locate returns a hint with the connection strings of the other agents that have a source or instance, or "".
 	// connecting is set if the client wants a session on it, rather than a statement about it. Locate may be nil.
 	Locate func(name string, connecting bool) string

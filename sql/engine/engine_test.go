@@ -324,7 +324,7 @@ func (w *fakeWorld) Verify(_ context.Context, tables []uint32, each func(history
 	return each(history.Comparison{Relation: "public.other", State: "different", LSN: 256, Rows: 3, Chunks: 3, Differing: 1, Detail: "(id)=(1): only on the primary", Hint: "copy it again"})
 }
 
-func listPlan(r state.Request) (s summary.Items) {
+func listPlan(_ context.Context, _ Login, r state.Request) (s summary.Items) {
 	if stored, err := summary.Parse(r.Plan); err == nil {
 		s.Add("%s %s", r.Title(), r.Target)
 		s.List(stored)

@@ -58,7 +58,7 @@ func governed(tag string, st ast.Statement, source string,
 				return outcome{}, err
 			}
 			// Scripts read this row as one line of psql's output, so the summary has no line breaks and is not a notice.
-			row := append(requestRow(s.e.o.Governance, r), strings.Join(s.e.o.Summary(r), " / "))
+			row := append(requestRow(s.e.o.Governance, r), strings.Join(s.e.o.Summary(ctx, s.login, r), " / "))
 			return outcome{tag: tag, rows: [][]any{row}}, nil
 		}}
 }
@@ -351,7 +351,7 @@ func showRequest(st ast.ShowRequest) handler {
 				lines := visible[0].Plan
 				if st.Summary {
 					lines = fmt.Sprintf("%s\nstate: %s, proposed by %s\nhash: %s",
-						cmp.Or(s.e.o.Summary(visible[0]).String(), "The plan is hidden."),
+						cmp.Or(s.e.o.Summary(ctx, s.login, visible[0]).String(), "The plan is hidden."),
 						r.Phase, summary.Escape(r.Proposer), r.Hash)
 				}
 				return outcome{tag: "SHOW", rows: planLines(lines)}, s.login.mayKnow(ctx, databaseOf(&r))
@@ -367,7 +367,7 @@ func showRequest(st ast.ShowRequest) handler {
 			row := append(requestRow(s.e.o.Governance, r), r.Title(), r.Target.String(), orNull(r.Statement), r.Proposer,
 				text(expires), orNull(r.Message), orNull(signing(s.e.o.Governance, r, s.login.Name)))
 			if r.Plan != "" {
-				indented := strings.ReplaceAll(s.e.o.Summary(r).String(), "\n", "\n  ")
+				indented := strings.ReplaceAll(s.e.o.Summary(ctx, s.login, r).String(), "\n", "\n  ")
 				err = s.mirror.noticeOnce(ctx, sqlerr.Notice("request %d: %s", r.ID, indented))
 			}
 			return outcome{tag: "SHOW", rows: [][]any{row}}, err

@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/jackc/pgx/v5"
 
@@ -47,10 +48,13 @@ type Options struct {
 
 // Masker decides which columns are masked in instances. It combines the approved masking rules with the security labels
 // on the primary.
-type Masker struct{ o Options }
+type Masker struct {
+	o        Options
+	warnings *sync.Map // results of WarnOfCopies, by the request's hash
+}
 
 // New returns a Masker.
-func New(o Options) Masker { return Masker{o} }
+func New(o Options) Masker { return Masker{o: o, warnings: &sync.Map{}} }
 
 // maskingState holds all inputs to a database's masking plan.
 type maskingState struct {
