@@ -25,7 +25,7 @@ func (l *TableSnapshot) CanPlan(ctx context.Context, t *Table) (bool, error) {
 
 func canPlan(ctx context.Context, c *pgx.Conn, name string) (bool, error) {
 	err := inSavepoint(ctx, c, func() error { // without a condition, the planner would ignore the checks
-		return execAll(ctx, c.PgConn(), "SELECT FROM ONLY "+name+" WHERE ctid IS NOT NULL LIMIT 0 "+conninfo.Own)
+		return execAll(ctx, c.PgConn(), "SELECT FROM ONLY "+name+" WHERE ctid >= '(0,0)' LIMIT 0 "+conninfo.Own)
 	})
 	if pg, ok := errors.AsType[*pgconn.PgError](err); ok && isPermanent(pg) {
 		return false, nil
