@@ -34,6 +34,9 @@ type Difference struct {
 	// Related has the unqualified names of other tables that the object refers to.
 	Related []string `json:"related,omitempty"`
 
+	// Uncaptured means that the shadow lacked an Omitted table's rows, so that a later build may have them.
+	Uncaptured bool `json:"uncaptured,omitempty"`
+
 	// Rows is the table's row count in the instance, and FullRows the count that it stands for. Only the kinds Sample and
 	// NotGrown have them. FullRows is 0 if it is unknown.
 	Rows     int64 `json:"rows,omitempty"`

@@ -70,7 +70,7 @@ func (r *Record) Outgrown(primary map[string]int64) (outgrown difference.Record)
 		switch {
 		case d.Kind == difference.Sample:
 			expected[d.Table] = max(expected[d.Table], d.FullRows)
-		case d.LacksAllRows():
+		case d.LacksAllRows() && !d.Uncaptured:
 			expected[d.Table] = primary[d.Table] // a rebuild would not add them
 		}
 	}
@@ -91,7 +91,7 @@ func (r *Record) Outgrown(primary map[string]int64) (outgrown difference.Record)
 // SetLoaded records that an update has replaced a table's rows with all those of the primary.
 func (r *Record) SetLoaded(table string, rows int64) {
 	r.Differences = r.Differences.Filter(func(d difference.Difference) bool {
-		return d.Table != table || d.Kind == difference.Omitted
+		return d.Table != table || d.Kind == difference.Omitted && !d.Uncaptured
 	})
 	r.Report = slices.DeleteFunc(slices.Clone(r.Report), func(row fidelity.Row) bool {
 		return row.Relation == table && row.CheckName != fidelity.CheckNote

@@ -11,17 +11,17 @@ import (
 func TestOutgrownListsOnlyTablesThatARebuildWouldFill(t *testing.T) {
 	t.Parallel()
 	r := Record{Differences: difference.Record{difference.Partial(difference.Sample, "s.sampled", 1000, 50_000),
-		{Kind: difference.Excluded, Table: "s.excluded"}}}
+		{Kind: difference.Excluded, Table: "s.excluded"}, {Kind: difference.Omitted, Table: "s.captured_since", Uncaptured: true}}}
 	for _, table := range []string{"s.steady", "s.tripled", "s.sampled"} {
 		r.Report = append(r.Report, fidelity.Row{Relation: table, CheckName: fidelity.CheckRows, SourceRows: 1000, ActualRows: 1000})
 	}
 
 	var got []string
 	for _, d := range r.Outgrown(map[string]int64{"s.steady": 3000, "s.tripled": 3001, "s.sampled": 60_000,
-		"s.excluded": 9000, "s.new": 1, "s.empty": 0, "s.knex_migrations_lock": 1}) {
+		"s.excluded": 9000, "s.captured_since": 5, "s.new": 1, "s.empty": 0, "s.knex_migrations_lock": 1}) {
 		got = append(got, d.Table)
 	}
-	if want := []string{"s.new", "s.tripled"}; !slices.Equal(got, want) {
+	if want := []string{"s.captured_since", "s.new", "s.tripled"}; !slices.Equal(got, want) {
 		t.Errorf("outgrown tables = %v, want %v", got, want)
 	}
 }

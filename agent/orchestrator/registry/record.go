@@ -29,7 +29,7 @@ const Superseded = "superseded"
 
 // recordFormat is the version of new records. Those of version 1 have no Format, and none of the fields from Server on.
 // Version 3 adds MaskRequests and Config.Excluded. Version 4 adds Schema, Differences, Config.Follow and Config.Replace.
-// Version 5 adds Config.NotGrowing and Config.ShortHistory. Version 6 adds broken rules to Differences, the warnings to
+// Version 5 adds Config.NotGrowing and Config.ShortHistory. Version 6 adds broken rules and uncaptured tables to Differences, the warnings to
 // Report, and the history tables of unknown tools to Schema.
 const recordFormat = 6
 

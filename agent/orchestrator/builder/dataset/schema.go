@@ -24,6 +24,8 @@ type Schema struct {
 
 	Catalog  []catalog.Table // the definitions of all tables and partitions
 	Excluded []ExcludedObject
+
+	AddedPartitions []string // those that the primary does not have yet, as schema.name
 }
 
 // Relation is a table or partition into which rows can be loaded.

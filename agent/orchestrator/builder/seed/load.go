@@ -152,7 +152,7 @@ func loadError(table string, err error) error {
 
 // reportEmpty reports the tables for which the store has no rows. omitExcluded has reported the excluded ones.
 func (l *loader) reportEmpty(ctx context.Context) error {
-	had := map[string]bool{} // loaded or excluded
+	had := map[string]bool{} // loaded, excluded or added
 	whole := map[*dataset.Table]bool{}
 	for _, r := range l.opts.Relations {
 		name := r.Schema + "." + r.Name
@@ -163,6 +163,10 @@ func (l *loader) reportEmpty(ctx context.Context) error {
 	}
 	for _, e := range l.schema.Excluded {
 		had[e.Table] = had[e.Table] || e.Empty
+	}
+
+	for _, name := range l.schema.AddedPartitions {
+		had[name] = true
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(l.schema.Relations)) {
@@ -190,7 +194,8 @@ func (l *loader) reportUncaptured(ctx context.Context, name, ident string) error
 	case unlogged:
 		l.db.Report.Note(name, note)
 	default:
-		d := difference.Difference{Kind: difference.Omitted, Table: name, Detail: "is empty, because its rows were not captured"}
+		d := difference.Difference{Kind: difference.Omitted, Table: name, Uncaptured: true,
+			Detail: "is empty, because its rows were not captured"}
 		l.db.Report.OmitAs(d, name, note)
 	}
 	return nil

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"foreshadow/agent/orchestrator/builder/dataset"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
@@ -24,52 +26,67 @@ type Maintenance struct {
 	Retention time.Duration // 0 if no partitions are dropped, or if only pg_partman's configuration says so
 }
 
+// addedPartitions describes the partitions that the primary does not have yet.
+type addedPartitions struct {
+	labels  []string
+	entries []restore.Entry // their indexes and keys, as a dump would have them
+}
+
 // addPartitions creates the future partitions in the instance, without indexes, and in the temporary database, whose
-// schema is complete. It returns the entries of the dump, extended by the indexes and constraints of these partitions.
-func addPartitions(ctx context.Context, o Options, shape *dataset.Session, post []restore.Entry) ([]restore.Entry, error) {
+// schema is complete.
+func addPartitions(ctx context.Context, o Options, shape *dataset.Session) (added addedPartitions, err error) {
 	if len(o.Maintained) == 0 {
-		return post, nil
+		return added, nil
 	}
 	instance, err := o.Server.Connect(ctx, o.Database)
 	if err != nil {
-		return nil, err
+		return added, err
 	}
 	defer instance.Close(context.WithoutCancel(ctx))
 
-	var added []restore.Entry
 	for _, m := range o.Maintained {
 		for _, next := range m.Next {
-			var bare, complete *string
-			bounds := fmt.Sprintf("FROM (%s) TO (%s)", next.From, next.To)
-			err := shape.Admin.QueryRow(ctx, sqlFile("add_partition"), m.Table, m.Last, next.Name, bounds).Scan(&bare, &complete)
-			if err != nil {
-				return nil, fmt.Errorf("describe partition %s: %w", next.Name, err)
-			}
-			if bare == nil {
-				continue
-			}
-			if _, err := shape.Admin.Exec(ctx, *complete); dataset.ServerError(err) != nil {
+			err := added.add(ctx, shape.Admin, instance, m, next)
+			if dataset.HasState(err, "42") { // the schema has changed meanwhile, or another table has the name
 				shape.Report.Omit(next.Name, "not created: "+dataset.Reason(err))
 				break
 			}
-			if _, err := instance.Exec(ctx, *bare); err != nil {
-				return nil, fmt.Errorf("create partition %s: %w", next.Name, err)
-			}
-
-			entries, err := catalog.Rows[restore.Entry](ctx, shape.Admin, sqlFile("partition_entries"), next.Name)
 			if err != nil {
-				return nil, fmt.Errorf("read the indexes of partition %s: %w", next.Name, err)
+				return added, fmt.Errorf("add partition %s: %w", next.Name, err)
 			}
-			added = append(added, entries...)
 		}
 	}
+	return added, nil
+}
 
-	// A foreign key needs a valid index, and the index of a partitioned table is valid once all partitions have it.
+func (a *addedPartitions) add(ctx context.Context, shape, instance *pgx.Conn, m Maintenance, next forecast.NextPartition) error {
+	var label, statements string
+	bounds := fmt.Sprintf("FROM (%s) TO (%s)", next.From, next.To)
+	err := shape.QueryRow(ctx, sqlFile("add_partition"), m.Table, m.Last, next.Name, bounds).Scan(&label, &statements)
+	if err != nil {
+		return err
+	}
+	if _, err := shape.Exec(ctx, statements); err != nil {
+		return err
+	}
+	if _, err := instance.Exec(ctx, statements); err != nil {
+		return err
+	}
+
+	entries, err := catalog.Rows[restore.Entry](ctx, shape, sqlFile("partition_entries"), next.Name)
+	a.labels = append(a.labels, label)
+	a.entries = append(a.entries, entries...)
+	return err
+}
+
+// insertInto adds the entries before the foreign keys of a dump. A foreign key needs a valid index, and the index of a
+// partitioned table is valid once all partitions have it.
+func (a *addedPartitions) insertInto(post []restore.Entry) []restore.Entry {
 	position := slices.IndexFunc(post, func(e restore.Entry) bool { return e.Kind == "FK CONSTRAINT" })
 	if position < 0 {
 		position = len(post)
 	}
-	return slices.Insert(post, position, added...), nil
+	return slices.Insert(post, position, a.entries...)
 }
 
 // retention drops the partitions that will have expired at the horizon.

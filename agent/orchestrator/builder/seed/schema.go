@@ -95,7 +95,8 @@ func scanCopy(ctx context.Context, o Options, post []restore.Entry, report *fide
 	}
 
 	db.Report = report
-	if post, err = addPartitions(ctx, o, db, post); err != nil {
+	added, err := addPartitions(ctx, o, db)
+	if err != nil {
 		return nil, err
 	}
 
@@ -103,5 +104,7 @@ func scanCopy(ctx context.Context, o Options, post []restore.Entry, report *fide
 	if err != nil {
 		return nil, err
 	}
-	return dataset.NewSchema(tables, post, o.RandomSeed), nil
+	sh := dataset.NewSchema(tables, added.insertInto(post), o.RandomSeed)
+	sh.AddedPartitions = added.labels
+	return sh, nil
 }
