@@ -17,6 +17,7 @@ type Clock struct {
 	// In a text, the ticks are the first Width of its last Length characters, without the hyphens of a UUID.
 	Digits        string
 	Width, Length int
+	fixed         []Span // the characters after the ticks that are not free, such as a version
 
 	Bits int // in a number, the ticks are followed by this many bits
 }
@@ -35,12 +36,12 @@ const Hexadecimal = decimal + "abcdef"
 var uuidClock = Clock{Tick: 0.001, Digits: Hexadecimal, Width: 12, Length: 32}
 
 var tokenClocks = []Clock{
-	uuidClock,
+	{Tick: 0.001, Digits: Hexadecimal, Width: 12, Length: 32, fixed: []Span{{13, 1}, {17, 1}}},                       // UUIDv7
 	{Tick: 0.001, Digits: crockford, Width: 10, Length: 26},                                                          // ULID
-	{Tick: 0.001, Digits: strings.ToLower(crockford), Width: 10, Length: 26},                                         // TypeID
-	{Tick: 0.001, Digits: decimal + lower, Width: 8, Length: 24},                                                     // CUID, after its letter
+	{Tick: 0.001, Digits: strings.ToLower(crockford), Width: 10, Length: 26, fixed: []Span{{11, 1}, {14, 1}}},        // TypeID
+	{Tick: 0.001, Epoch: -12 * math.Pow(36, 8) / 1000, Digits: decimal + lower, Width: 9, Length: 25},                // CUID, with its c
 	{Tick: 1, Digits: Hexadecimal, Width: 8, Length: 24},                                                             // ObjectId
-	{Tick: 0.125, Digits: decimal + lower[:22], Width: 7, Length: 20},                                                // xid
+	{Tick: 0.125, Digits: decimal + lower[:22], Width: 7, Length: 20, fixed: []Span{{20, 1}}},                        // xid
 	{Tick: math.Pow(62, 20) / math.Pow(2, 128), Epoch: 1.4e9, Digits: decimal + upper + lower, Width: 7, Length: 27}, // KSUID
 }
 

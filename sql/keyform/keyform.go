@@ -73,6 +73,7 @@ func Infer(s Sample) Form {
 		form.Kind = Token
 		form.Tail = c.Length
 		form.Alphabet = c.Digits
+		form.Kept = c.fixed
 		return form
 	}
 	form.findRandomTail(s.Keys)

@@ -95,7 +95,8 @@ func coincidence(counts map[byte]int) float64 {
 // maxRepetitions is the limit of PostgreSQL's regular expressions.
 const maxRepetitions = 255
 
-// patternOf describes keys of one length by their prefix and their classes of characters. It returns "" for other keys.
+// patternOf describes keys of one length by their prefix and their classes of characters. It returns "" for other keys,
+// and for those that differ only in digits, because a counter may outgrow its length.
 func patternOf(keys []string) string {
 	length := len(keys[0])
 	hasOtherLength := slices.ContainsFunc(keys, func(key string) bool { return len(key) != length })
@@ -104,15 +105,15 @@ func patternOf(keys []string) string {
 	}
 
 	prefix := commonPrefix(keys)
+	if !slices.ContainsFunc(keys, func(key string) bool { return strings.Trim(key[len(prefix):], decimal) != "" }) {
+		return ""
+	}
 	prefix = prefix[:strings.LastIndexAny(prefix, "_-:")+1]
 	classes := map[string]bool{}
 	for _, key := range keys {
 		for _, character := range key[len(prefix):] {
 			classes[classOf(character)] = true
 		}
-	}
-	if len(classes) == 0 {
-		return ""
 	}
 	return fmt.Sprintf("^%s[%s]{%d}$", regexp.QuoteMeta(prefix), strings.Join(slices.Sorted(maps.Keys(classes)), ""),
 		length-len(prefix))

@@ -18,9 +18,10 @@ const (
 	Excluded       Kind = "excluded"        // source.exclude keeps the column's values or the table's rows out
 	Masked         Kind = "masked"
 	Generated      Kind = "generated rows"
-	Omitted        Kind = "omitted"     // the object is missing in whole or in part
-	NotGrown       Kind = "not grown"   // the table has fewer rows than it has now, or will have at the horizon
-	BrokenRule     Kind = "broken rule" // generated values of the column break a rule that the real rows obey
+	Omitted        Kind = "omitted"        // the object is missing in whole or in part
+	NotGrown       Kind = "not grown"      // the table has fewer rows than it has now, or will have at the horizon
+	BrokenRule     Kind = "broken rule"    // generated values of the column break a rule that the real rows obey
+	PartitionsEnd  Kind = "partitions end" // the table has no partition for the horizon
 )
 
 // Difference is one way in which an instance differs from the primary.
@@ -70,6 +71,7 @@ var remedies = map[Kind]string{
 	Masked:         "Check the real values with a query, or use an instance without this mask.",
 	Generated:      "Use an instance without a horizon.",
 	BrokenRule:     "Use an instance without a horizon.",
+	PartitionsEnd:  "Add partitions on the primary, or schedule a job that adds them.",
 	Omitted:        "See foreshadow.instance_reports for the reason, and refresh the instance after removing it.",
 	NotGrown:       "Run ALTER PREDICTIVE INSTANCE ... REFRESH, or set the table's size with the parameter volume.",
 }

@@ -33,6 +33,7 @@ type Relation struct {
 	Root    *Table
 	Name    pgx.Identifier
 	Whole   bool // the partitioned table itself
+	Default bool // a default partition
 	Columns map[string]*Column
 	Options []string // storage parameters
 	Indexes []catalog.Index
@@ -71,7 +72,7 @@ func NewSchema(all []catalog.Table, post []restore.Entry, randomSeed int64) *Sch
 		if t == nil {
 			continue
 		}
-		place := Relation{Root: t, Name: pgx.Identifier{c.Schema, c.Name}, Whole: c.Kind == "p",
+		place := Relation{Root: t, Name: pgx.Identifier{c.Schema, c.Name}, Whole: c.Kind == "p", Default: c.Bound == "DEFAULT",
 			Columns: map[string]*Column{}, Options: c.Options, Indexes: c.Indexes}
 		sh.Relations[c.Label()] = place
 		for _, a := range c.Columns {

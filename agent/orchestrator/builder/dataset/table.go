@@ -109,6 +109,18 @@ func (t *Table) PrimaryKey() *Column {
 	return t.Column(t.Keys[0].Columns[0])
 }
 
+// Identifier returns the column by which other tables can refer to a row, or nil: the primary key, without a partition key
+// that it has to include.
+func (t *Table) Identifier() *Column {
+	if len(t.Keys) == 0 || !t.Keys[0].primary || t.PrimaryKey() != nil {
+		return t.PrimaryKey()
+	}
+	if own := Filter(t.Keys[0].Columns, func(name string) bool { return name != t.PartitionColumn() }); len(own) == 1 {
+		return t.Column(own[0])
+	}
+	return nil
+}
+
 // upperBound matches the bounds of a single-column range partition.
 var upperBound = regexp.MustCompile(`^FOR VALUES FROM \('([^']+)'\) TO \('([^']+)'\)$`)
 
@@ -149,6 +161,12 @@ func (t *Table) Inheritance() *ForeignKey {
 		})
 	}
 	return nil
+}
+
+// PointsToChild reports whether a reference leads to a larger table that refers back, as a page's revisions do.
+func (t *Table) PointsToChild(f *ForeignKey) bool {
+	refersBack := slices.ContainsFunc(f.Parent.ForeignKeys, func(back *ForeignKey) bool { return back.Parent == t })
+	return refersBack && f.IsPlain() && f.Parent.Rows > t.Rows
 }
 
 // InPredicate reports whether a partial key depends on a column.

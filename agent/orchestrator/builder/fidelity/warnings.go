@@ -16,7 +16,7 @@ func (r *Report) BreakRule(table, column, detail string) {
 	r.Differ(difference.Difference{Kind: difference.BrokenRule, Table: table, Column: column, Detail: detail})
 }
 
-// SummarizeWarnings adds the row CheckWarnings if a table did not grow, or if its rows break a rule.
+// SummarizeWarnings adds the row CheckWarnings if a table did not grow, lacks partitions or breaks a rule.
 func (r *Report) SummarizeWarnings() {
 	var warnings []string
 	warn := func(text string, differences difference.Record) {
@@ -33,6 +33,7 @@ func (r *Report) SummarizeWarnings() {
 	notGrown := r.Differences.Of(difference.NotGrown)
 	warn("fewer rows than forecast in ", notGrown.Filter(difference.Difference.LacksRows))
 	warn("no growth was forecast for ", notGrown.Filter(func(d difference.Difference) bool { return !d.LacksRows() }))
+	warn("partitions end before the horizon in ", r.Differences.Of(difference.PartitionsEnd))
 	warn("generated rows break a rule in ", r.Differences.Of(difference.BrokenRule))
 	if warnings != nil {
 		r.Add("", CheckWarnings, strings.Join(warnings, "; ")+"; see foreshadow.instance_differences")

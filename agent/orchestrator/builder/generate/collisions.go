@@ -37,7 +37,7 @@ func (r *repairer) repair(ctx context.Context) error {
 // generating a new value for the key's text column. Rows without a free combination are dropped and reported. With row
 // security, only texts are changed.
 func (r *repairer) repairKey(ctx context.Context, k *key) error {
-	if k.firstNumber != nil {
+	if k.firstNumber != nil && !r.secured && !k.number.InView { // a lower number may publish a draft
 		if done, err := r.continueNumbers(ctx, k); done || err != nil {
 			return err
 		}

@@ -53,6 +53,9 @@ func (p *planner) plan(ctx context.Context) error {
 	for _, t := range ordered {
 		p.countNewRows(t)
 	}
+	for _, t := range slices.Backward(ordered) {
+		p.growOwnParents(t)
+	}
 	for _, t := range p.schema.tables {
 		t.freeze()
 	}
@@ -64,7 +67,7 @@ func (p *planner) plan(ctx context.Context) error {
 
 	err := p.eachInParallel(ctx, growing, func(ctx context.Context, p *planner, t *table) error {
 		return dataset.RunSteps(ctx, t, p.planExclusions, p.readPaths, p.readLineages, p.keys().planKeys, p.readSlugs,
-			p.readMembers)
+			p.readMembers, p.readGroups)
 	})
 	if err != nil {
 		return err

@@ -3,7 +3,6 @@ package generate
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
@@ -27,12 +26,6 @@ func (t *table) joinCurrent() (joins, conditions string) {
 	return joins, conditions
 }
 
-// pointsToChild reports whether a reference leads to a larger table that refers back, as a page's revisions do.
-func (t *table) pointsToChild(f *foreignKey) bool {
-	refersBack := slices.ContainsFunc(f.parent.fks, func(back *foreignKey) bool { return back.parent == t })
-	return refersBack && f.IsPlain() && f.parent.Rows > t.Rows
-}
-
 // LinkRevisions repairs the rows that refer to one of their own children, as a page does to its current revision. The
 // tables are scaled separately, so the page's copy may refer to a revision of another page.
 func (g *Generator) LinkRevisions(ctx context.Context) error {
@@ -42,7 +35,7 @@ func (g *Generator) LinkRevisions(ctx context.Context) error {
 				continue
 			}
 			for _, current := range dataset.Filter(t.fks,
-				func(f *foreignKey) bool { return f.parent == child && t.pointsToChild(f) }) {
+				func(f *foreignKey) bool { return f.parent == child && t.PointsToChild(f.ForeignKey) }) {
 				err := g.linkRevision(ctx, current, owner)
 				if dataset.CausedByRow(err) {
 					g.db.Reportf(t, fidelity.CheckRule, "%s may not match its row: %s", current.Columns[0], dataset.Reason(err))
@@ -98,6 +91,7 @@ func (g *Generator) pointToOwnChildren(ctx context.Context, current, owner *fore
 		"age_order":    order[0],
 		"newest_first": strings.Join(append(order, "c."+current.KeyIdent()), " DESC NULLS LAST, ") + " DESC",
 		"threshold":    inspect.MatchThreshold,
+		"min_rows":     inspect.MinRows / 2,
 	}
 	var isNewest bool
 	if err := g.db.Scan(ctx, quote.Fill(sqlFile("refers_to_newest"), fields), &isNewest); err != nil {

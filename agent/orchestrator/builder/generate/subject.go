@@ -52,7 +52,7 @@ func (t *table) subjectReference() (largest *foreignKey) {
 		if f.Tag != "" && (!f.OnlyTag || f.AsText) { // the subjects are in several tables, or have keys of another type
 			return nil
 		}
-		if f.parent != t && !t.pointsToChild(f) && f.parent.Rows >= inspect.MinRows && (largest == nil || f.parent.Rows > largest.parent.Rows) {
+		if f.parent != t && !t.PointsToChild(f.ForeignKey) && f.parent.Rows >= inspect.MinRows && (largest == nil || f.parent.Rows > largest.parent.Rows) {
 			largest = f
 		}
 	}

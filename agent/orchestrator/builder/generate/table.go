@@ -26,6 +26,7 @@ type table struct {
 	lineages   map[string]*lineage        // by column
 	slugs      map[string]*dataset.Column // by the column that contains them
 	members    map[string][]member        // by JSON column
+	groups     map[string]*uniqueValues   // by column; see readGroups
 	pathKey    *dataset.Column            // the key that the paths contain
 
 	planName, stageName, moveName, heirsName string // support objects
@@ -70,6 +71,7 @@ func newPlannedSchema(schema *dataset.Schema) *plannedSchema {
 			Table:     base,
 			unique:    map[string]*uniqueValues{},
 			spans:     map[string]*span{},
+			groups:    map[string]*uniqueValues{},
 			members:   map[string][]member{},
 			lineages:  map[string]*lineage{},
 			planName:  base.Support("plan"),

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/agent/orchestrator/builder/inspect"
 	"foreshadow/agent/postgres/ledger"
 )
 
@@ -69,5 +70,20 @@ func (p *planner) countNewRows(t *table) {
 	case slices.ContainsFunc(t.Exclusions, func(k *dataset.Key) bool { return t.rangeOf(k) == nil }):
 		p.db.Notef(t, "not grown: it has an exclusion constraint without a range")
 		t.NewRows = 0
+	}
+}
+
+// growOwnParents grows the tables of which each row needs a row to itself, such as its settings. Such a table often has no
+// creation time, and the forecast then does not know that it grows.
+func (p *planner) growOwnParents(t *table) {
+	for _, f := range t.fks {
+		parent := f.parent
+		isUnique := slices.ContainsFunc(t.keys, func(k *key) bool { return slices.Equal(k.Columns, f.Columns) && k.Predicate == "" })
+		isOwn := isUnique && f.IsPlain() && t.Column(f.Columns[0]).NotNull && ratio(t.Rows, parent.Rows) >= inspect.MatchThreshold
+		mayGrow := parent.NewRows == 0 && parent.Time == nil && !parent.Moved && len(parent.Exclusions) == 0
+		if isOwn && mayGrow && t.NewRows > 0 && !p.opts.ExactTargets {
+			parent.NewRows = t.NewRows
+			parent.CountFollows = t.Table
+		}
 	}
 }

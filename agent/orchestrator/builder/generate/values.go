@@ -30,7 +30,9 @@ func (r copies) value(c *dataset.Column) string {
 	case t.slugs[c.Name] != nil:
 		return r.newURL(c)
 	case t.unique[c.Name] != nil:
-		return t.unique[c.Name].copied(own)
+		return r.withOwnKey(c, t.unique[c.Name].copied(own))
+	case t.groups[c.Name] != nil && t.dated:
+		return r.newGroup(c)
 	case t.spans[c.Name] != nil:
 		return t.spans[c.Name].value(t, c)
 	case t.paths[c.Name] != path{}:
@@ -43,6 +45,8 @@ func (r copies) value(c *dataset.Column) string {
 		return c.PartOf("d", r.value(c.Part.Source))
 	case r.dated && !c.Pinned && (t.Time != nil || t.dated) && c.HoldsTime():
 		return r.newTime(c)
+	case t.Updatable(c):
+		return r.withOwnKey(c, own)
 	}
 	return own
 }

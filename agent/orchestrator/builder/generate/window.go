@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/sql/quote"
 )
 
@@ -163,6 +164,8 @@ func (p *planner) planPeriod(ctx context.Context, t *table) error {
 	}
 
 	p.db.Notef(t, "new rows are dated before %s, where the partitions end", high)
+	p.db.Report.Differ(difference.Difference{Kind: difference.PartitionsEnd, Table: t.Label(),
+		Detail: "has no partitions after " + high + ", because nothing is known to add them"})
 	t.until = bounds[1].UTC()
 	if !p.opts.From.Before(bounds[1]) {
 		t.since = bounds[0].UTC()

@@ -39,7 +39,7 @@ const (
 func (in Inspector) findDerived(ctx context.Context, child *dataset.Table) error {
 	defer in.DB.Progress.Advance("plan", child.Label(), child.Work(dataset.Inspecting))
 	var all *summaries
-	for _, f := range child.ForeignKeys {
+	for _, f := range in.summarizingReferences(child) {
 		columns := dataset.Filter(f.Parent.Columns, func(c *dataset.Column) bool { return mayBeDerived(f.Parent, c) })
 		changes := in.changes(child) || in.changes(f.Parent)
 		if len(columns) == 0 || !changes {
@@ -56,6 +56,23 @@ func (in Inspector) findDerived(ctx context.Context, child *dataset.Table) error
 		}
 	}
 	return nil
+}
+
+// summarizingReferences returns a child's references to its parents, and the same for the tables that extend these by one
+// row each, such as account_stats for accounts.
+func (in Inspector) summarizingReferences(child *dataset.Table) []*dataset.ForeignKey {
+	all := dataset.Filter(child.ForeignKeys, func(f *dataset.ForeignKey) bool { return !child.PointsToChild(f) })
+	for _, f := range dataset.Filter(all, (*dataset.ForeignKey).IsPlain) {
+		for extension, g := range in.Schema.ReferencesTo(f.Parent) {
+			isUnique := slices.ContainsFunc(extension.Keys, func(k *dataset.Key) bool {
+				return slices.Equal(k.Columns, g.Columns) && k.Predicate == ""
+			})
+			if extension != child && extension.Rows > 0 && g.IsPlain() && isUnique && slices.Equal(g.RefColumns, f.RefColumns) {
+				all = append(all, &dataset.ForeignKey{Name: f.Name, Parent: extension, Columns: f.Columns, RefColumns: g.Columns})
+			}
+		}
+	}
+	return all
 }
 
 // mayBeDerived reports whether a column is a quantity, or a past time other than that of the row's creation.

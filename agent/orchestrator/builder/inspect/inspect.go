@@ -37,6 +37,7 @@ type Inspector struct {
 	Options Options
 
 	names      tableNames
+	keyNames   map[[2]string]*dataset.Table           // by schema and the name of their key
 	candidates map[*dataset.Table]*[]*dataset.Derived // by child table; parallel jobs append to separate lists
 }
 
@@ -59,6 +60,7 @@ func (in Inspector) Inspect(ctx context.Context) error {
 	}
 
 	in.names = referable(in.Schema)
+	in.keyNames = byKeyName(in.Schema)
 	filled := dataset.Filter(in.Schema.Tables, func(t *dataset.Table) bool { return t.Rows > 0 })
 	if err := in.DB.EachTable(ctx, filled, in.job(filled, Inspector.inferReferences, Inspector.readColumns)); err != nil {
 		return err

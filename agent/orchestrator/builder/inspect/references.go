@@ -13,17 +13,33 @@ import (
 	"foreshadow/sql/types"
 )
 
-// tableNames holds the tables with a single-column primary key.
+// tableNames holds the tables whose rows have an identifier.
 type tableNames = references.Tables[dataset.Table]
 
 func referable(sh *dataset.Schema) tableNames {
 	names := tableNames{}
 	for _, t := range sh.Tables {
-		if t.PrimaryKey() != nil && t.Rows > 0 {
+		if t.Identifier() != nil && t.Rows > 0 {
 			names.Add(t.Schema, t.Name, t)
 		}
 	}
 	return names
+}
+
+// byKeyName returns the tables whose key has a name of its own, such as event_id. Other tables use that name for references.
+func byKeyName(sh *dataset.Schema) map[[2]string]*dataset.Table {
+	tables := map[[2]string]*dataset.Table{}
+	for _, t := range sh.Tables {
+		k := t.Identifier()
+		if k == nil || t.Rows == 0 || t.Reference(k.Name) != nil || !strings.HasSuffix(strings.ToLower(k.Name), "id") {
+			continue
+		}
+		name := [2]string{t.Schema, k.Name}
+		if other := tables[name]; len(k.Name) > len("uuid") && (other == nil || t.Rows > other.Rows) {
+			tables[name] = t
+		}
+	}
+	return tables
 }
 
 // inferReferences adds undeclared foreign keys, which are common with ORMs. The column name suggests the parent, and
@@ -34,7 +50,8 @@ func (in Inspector) inferReferences(ctx context.Context, t *dataset.Table) error
 		if c.Name == "object_pk" { // also common in Django
 			noun = "object"
 		}
-		if noun == "" || c.Generated || t.Reference(c.Name) != nil {
+		namesake := in.keyNames[[2]string{t.Schema, c.Name}]
+		if noun == "" && namesake == nil || c.Generated || t.Reference(c.Name) != nil {
 			continue
 		}
 
@@ -44,7 +61,7 @@ func (in Inspector) inferReferences(ctx context.Context, t *dataset.Table) error
 		}
 		if guesses == nil {
 			app, _, _ := strings.Cut(t.Name, "_") // Django prefixes the tables of an application
-			parent := cmp.Or(in.names.Parent(t.Schema, t.Name, noun), in.names.Find(t.Schema, app+"_"+noun))
+			parent := cmp.Or(in.names.Parent(t.Schema, t.Name, noun), in.names.Find(t.Schema, app+"_"+noun), namesake)
 			guesses = []*dataset.ForeignKey{{Parent: parent}}
 		}
 		for _, f := range guesses {
@@ -148,7 +165,7 @@ func (in Inspector) confirm(ctx context.Context, t *dataset.Table, c *dataset.Co
 		return nil
 	}
 
-	k := f.Parent.PrimaryKey()
+	k := f.Parent.Identifier()
 	f.AsText = c.Is(types.Text, types.Varchar) && (k.IsInteger() || k.Is(types.UUID))
 	sameType := k.Base == c.Base || (k.IsInteger() && c.IsInteger()) || (k.IsText() && c.IsText())
 	canHoldKey := sameType || f.AsText
@@ -180,8 +197,22 @@ func (in Inspector) confirm(ctx context.Context, t *dataset.Table, c *dataset.Co
 		enough = 0.5 * float64(f.Parent.SourceRows) / float64(f.Parent.TotalRows)
 	}
 	if found >= enough {
+		addPartitionKey(t, f)
 		t.ForeignKeys = append(t.ForeignKeys, f)
 		in.DB.Reportf(t, fidelity.CheckInferred, "%s refers to %s", c.Name, f.Parent.Label())
 	}
 	return nil
+}
+
+// addPartitionKey extends a reference to the parent's whole primary key, if the table repeats the parent's partition key
+// under a matching name, as task_inserted_at does beside task_id.
+func addPartitionKey(t *dataset.Table, f *dataset.ForeignKey) {
+	key := f.Parent.Column(f.Parent.PartitionColumn())
+	if key == nil || key.Name == f.RefColumns[0] || !f.IsPlain() {
+		return
+	}
+	if c := t.Column(references.Noun(f.Columns[0]) + "_" + key.Name); c != nil && c.Base == key.Base && t.Reference(c.Name) == nil {
+		f.Columns = append(f.Columns, c.Name)
+		f.RefColumns = append(f.RefColumns, key.Name)
+	}
 }

@@ -27,12 +27,13 @@ func rowRules(t *dataset.Table, secured bool) *group {
 	times := dataset.Filter(t.Columns, (*dataset.Column).HoldsTime)
 	for _, later := range times {
 		for _, earlier := range times {
-			if earlier == later {
+			isCreation := later == t.Time && !later.LastModified
+			if earlier == later || earlier.LastModified || isCreation && earlier.Aged { // a time that changes can pass others
 				continue
 			}
 			r := timeOrder(earlier, "t", later)
-			r.text = "is not before " + earlier.Name
-			if later == t.Time && !later.LastModified || !mayRepair(t, later, secured) {
+			r.text = "is at or after " + earlier.Name
+			if isCreation || !mayRepair(t, later, secured) {
 				r.repair = ""
 			}
 			g.rules = append(g.rules, r)
@@ -44,7 +45,7 @@ func rowRules(t *dataset.Table, secured bool) *group {
 // timeOrder returns the rule that a time of the row t does not precede one of another row, or of the same.
 func timeOrder(earlier *dataset.Column, row string, later *dataset.Column) *rule {
 	return &rule{column: later, holds: later.At("t") + " >= " + earlier.At(row), isAged: earlier.Aged || later.Aged,
-		repair: later.FromTimestamp(earlier.At(row))}
+		repair: later.FromTimestamp(earlier.At(row)), repairsAll: later.Aged}
 }
 
 // mayRepair reports whether a column can take another value without affecting a key or a row's visibility.
@@ -73,11 +74,14 @@ func referenceRules(t *dataset.Table, f *dataset.ForeignKey, secured bool) *grou
 			if slices.Contains(f.Columns, c.Name) || !mayBeCopy(t, c, parent, other) {
 				continue
 			}
-			r := &rule{column: c, varies: true, isAged: c.Aged || other.Aged,
+			r := &rule{column: c, varies: true, isAged: c.Aged || other.Aged, repairsAll: c.Aged || other.Aged,
 				text:  fmt.Sprintf("equals %s of the row of %s in %s", other.Name, parent.Label(), reference.Name),
 				holds: fmt.Sprintf("CASE WHEN %s THEN %s IS NOT DISTINCT FROM %s END", exists, comparable(c, "t"), comparable(other, "p"))}
 			if mayRepair(t, c, secured) || mayRedirect(t, c, secured) {
 				r.repair = fmt.Sprintf("p.%s::text::%s", other, c.TypeName)
+			}
+			if t.Reference(c.Name) != nil && parent != t && mayRedirect(t, reference, secured) {
+				r.repoint = quote.Fields{"reference": reference, "key": f.KeyIdent(), "other": other}
 			}
 			g.rules = append(g.rules, r)
 		}
@@ -85,7 +89,7 @@ func referenceRules(t *dataset.Table, f *dataset.ForeignKey, secured bool) *grou
 
 	if t.HasCreationTime() && parent.HasCreationTime() {
 		r := timeOrder(parent.Time, "p", t.Time)
-		r.text = fmt.Sprintf("is not before the creation of the row of %s in %s", parent.Label(), reference.Name)
+		r.text = fmt.Sprintf("is at or after the creation of the row of %s in %s", parent.Label(), reference.Name)
 		if !mayRepair(t, t.Time, secured) {
 			r.repair = ""
 		}
@@ -115,8 +119,7 @@ func mayBeCopy(t *dataset.Table, c *dataset.Column, parent *dataset.Table, other
 		return isKeyOfRow || own != nil && own.Parent == theirs.Parent
 	}
 
-	isOwnTime := c == t.Time || c.LastModified
-	if own != nil || c == t.PrimaryKey() || isOwnTime && c.Name == other.Name {
+	if own != nil || c == t.PrimaryKey() || c.LastModified && c.Name == other.Name {
 		return false
 	}
 	name := strings.ToLower(c.Name)
@@ -124,9 +127,12 @@ func mayBeCopy(t *dataset.Table, c *dataset.Column, parent *dataset.Table, other
 	return strings.HasSuffix(name, otherName) || strings.HasSuffix(otherName, name)
 }
 
-// mayRedirect reports whether a reference can take another parent without affecting a second reference or a row's
-// visibility.
+// mayRedirect reports whether a reference can take another parent without affecting a second reference, a parent's summary
+// or a row's visibility.
 func mayRedirect(t *dataset.Table, c *dataset.Column, secured bool) bool {
 	references := dataset.Filter(t.ForeignKeys, func(f *dataset.ForeignKey) bool { return slices.Contains(f.Columns, c.Name) })
-	return len(references) == 1 && references[0].IsPlain() && !t.InKey(c.Name) && !c.Generated && !c.InView && !secured
+	if len(references) != 1 || !references[0].IsPlain() || c.Generated || c.InView || secured {
+		return false
+	}
+	return !slices.ContainsFunc(references[0].Parent.Derived, func(d *dataset.Derived) bool { return d.Ref == references[0] })
 }

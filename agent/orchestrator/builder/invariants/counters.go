@@ -87,7 +87,8 @@ func holders(sh *dataset.Schema, t *dataset.Table, f *dataset.ForeignKey) []coun
 // confirm returns a counter for each column and kind of the holder that keeps up with the highest numbers.
 func (c counter) confirm(ctx context.Context, db *dataset.Session) (found []*counter, err error) {
 	columns := dataset.Filter(c.holder.Columns, func(column *dataset.Column) bool {
-		return column.IsInteger() && column.Ticks == 0 && c.holder.Updatable(column)
+		isCount := c.holder.IsAggregate(column) && !plainCounter.MatchString(column.Name)
+		return column.IsInteger() && column.Ticks == 0 && c.holder.Updatable(column) && !isCount
 	})
 	if len(columns) == 0 || c.holder.Rows == 0 {
 		return nil, nil
@@ -123,6 +124,14 @@ func (c counter) confirm(ctx context.Context, db *dataset.Session) (found []*cou
 	return found, err
 }
 
+// plainCounter matches names that leave no doubt that a column is a counter.
+var plainCounter = regexp.MustCompile(`(?i)next|seq|counter|highest|last_?(num|val)`)
+
+// mayAdvance reports whether a higher value cannot reveal rows, as that of a published version would.
+func mayAdvance(c *dataset.Column, secured bool) bool {
+	return !secured && !c.InView || plainCounter.MatchString(c.Name)
+}
+
 // group returns the rule that each row's number has been taken from the counter.
 func (c *counter) group() *group {
 	return &group{table: c.table, related: c.holder, on: c.on, rules: []*rule{{
@@ -143,9 +152,16 @@ func (c *Checker) advanceCounters(ctx context.Context) error {
 		return nil
 	}
 
+	isScoped := map[*dataset.Column]bool{}
 	isSet := map[[2]any]bool{} // several tables can take their numbers from one counter
 	for _, own := range c.tables {
 		for _, counter := range own.counters {
+			if !mayAdvance(counter.column, c.Schema.Secured) {
+				c.DB.Report.BreakRule(counter.holder.Label(), counter.column.Name,
+					"is a counter that was not advanced, because a view or policy may depend on it")
+				continue
+			}
+			isScoped[counter.column] = true
 			place := [2]any{counter.column, counter.usage}
 			err := counter.advance(ctx, c.DB, !isSet[place])
 			isSet[place] = true
@@ -158,7 +174,7 @@ func (c *Checker) advanceCounters(ctx context.Context) error {
 	advanced := advancedColumns(c.Schema)
 	for _, t := range c.Schema.Tables {
 		for _, column := range t.Columns {
-			if advanced == "" || !mayCountForTable(t, column) {
+			if advanced == "" || isScoped[column] || !mayCountForTable(t, column) || !mayAdvance(column, c.Schema.Secured) {
 				continue
 			}
 			if err := advance(t, column, advanceTableCounter(ctx, c.DB, t, column, advanced)); err != nil {
@@ -184,20 +200,23 @@ func (c *counter) advance(ctx context.Context, db *dataset.Session, mayLower boo
 	}))
 }
 
-// maxTableCounters is the size of the largest table that is taken for a list of counters.
-const maxTableCounters = 1000
+// The sizes of the largest tables that are taken for lists of counters: if their rows name the counted tables, and if not.
+const (
+	maxNamedCounters   = 1000
+	maxUnnamedCounters = 100
+)
 
 // These match the names of columns and tables that hold counters for whole tables.
 var (
-	counterColumn = regexp.MustCompile(`(?i)next|last_?(val|num|no|id|used)|counter|highest`)
-	counterTable  = regexp.MustCompile(`(?i)sequence|counter|numbering|id_?gen`)
+	counterColumn = regexp.MustCompile(`(?i)^next\w*(id|no|num|number|val|value)$|^last_?(id|no|num|number|val|value)$|(^|_)(next|counter)$`)
+	counterTable  = regexp.MustCompile(`(^|_)(?i:sequence|counter)s?$|[a-z](Sequence|Counter)s?$`)
 )
 
 // mayCountForTable reports whether a column could hold the last or the next key of a whole table. Values alone do not
 // show that, because any quantity can equal a table's highest key.
 func mayCountForTable(t *dataset.Table, c *dataset.Column) bool {
 	isNamed := counterColumn.MatchString(c.Name) || counterTable.MatchString(t.Name)
-	return isNamed && t.Rows > 0 && t.Rows <= maxTableCounters && c.IsQuantity() && t.Updatable(c) && !t.IsAggregate(c)
+	return isNamed && t.Rows > 0 && t.Rows <= maxNamedCounters && c.IsQuantity() && t.Updatable(c) && !t.IsAggregate(c)
 }
 
 // advancedColumns returns a VALUES list with the table and the advance of each column that has counted up.
@@ -220,6 +239,7 @@ func advanceTableCounter(ctx context.Context, db *dataset.Session, t *dataset.Ta
 		"counter":  c,
 		"labels":   quote.List(labels, func(label *dataset.Column) string { return "lower(p." + label.Ident() + "::text)" }),
 		"advanced": advanced,
+		"is_short": t.Rows <= maxUnnamedCounters,
 		"min_rows": inspect.MinRows,
 	}))
 	if tag.RowsAffected() > 0 {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"embed"
 	"fmt"
+	"maps"
 	"strings"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
@@ -22,11 +23,14 @@ var sqlFile = catalog.SQLFileReader(sqlFiles)
 // rule is a condition on one column of the row t, and possibly on a related row p.
 type rule struct {
 	column *dataset.Column
-	text   string // continues a sentence about the column, such as "is not before created_at"
+	text   string // continues a sentence about the column, such as "is at or after created_at"
 	holds  string // SQL; NULL if the rule does not apply to the row
 	varies bool   // the rule counts only if the column has several values
 	isAged bool   // existing rows can break the rule too
-	repair string // SQL for a value that satisfies the rule, or ""
+
+	repair     string       // SQL for a value that satisfies the rule, or ""
+	repoint    quote.Fields // if set, the row can refer to another row p instead; see repoint.sql
+	repairsAll bool         // the repair may change existing rows
 
 	evidence int64 // the number of real rows that obey it
 }
@@ -39,6 +43,8 @@ type group struct {
 	rules   []*rule
 
 	isSampled bool // the table had more real rows than were examined
+
+	broken []violation // at the last check
 }
 
 // Checker finds and checks the rules of a schema. Its exported methods are steps of a build.
@@ -84,7 +90,9 @@ func (c *Checker) findRules(ctx context.Context, db *dataset.Session, own *table
 		candidates = append(candidates, referenceRules(t, f, c.Schema.Secured))
 	}
 	for _, counter := range own.counters {
-		candidates = append(candidates, counter.group())
+		if mayAdvance(counter.column, c.Schema.Secured) {
+			candidates = append(candidates, counter.group())
+		}
 	}
 	candidates = append(candidates, rowRules(t, c.Schema.Secured)) // last, because other repairs can break them
 
@@ -147,51 +155,74 @@ func (c *Checker) Check(ctx context.Context) error {
 		return err
 	}
 
-	var tables []*dataset.Table
-	for _, own := range c.tables {
-		tables = append(tables, own.table)
+	isChanged, err := c.repairTables(ctx)
+	if err != nil {
+		return err
 	}
-	return c.DB.EachTable(ctx, tables, func(ctx context.Context, db *dataset.Session, i int) error {
+
+	// A repair can break a rule that was checked before it.
+	return c.DB.RunParallel(ctx, len(c.tables), func(ctx context.Context, db *dataset.Session, i int) error {
 		for _, g := range c.tables[i].groups {
-			if err := db.Tolerate(g.table, g.check(ctx, db)); err != nil {
-				return fmt.Errorf("check the rules of %s: %w", g.table.Label(), err)
+			if isChanged[g.table] || isChanged[g.related] {
+				if err := db.Tolerate(g.table, g.findBroken(ctx, db)); err != nil {
+					return fmt.Errorf("check the rules of %s: %w", g.table.Label(), err)
+				}
+			}
+			for _, v := range g.broken {
+				db.Report.BreakRule(g.table.Label(), v.column.Name, fmt.Sprintf(
+					"%s on the primary, but not in %d of %d checked rows of the instance", v.text, v.rows, v.checked))
 			}
 		}
 		return nil
 	})
 }
 
+// repairTables checks and repairs the tables, parents first. It returns those that it has changed.
+func (c *Checker) repairTables(ctx context.Context) (map[*dataset.Table]bool, error) {
+	var tables []*dataset.Table
+	for _, own := range c.tables {
+		tables = append(tables, own.table)
+	}
+	changed := make([]bool, len(tables))
+	err := c.DB.EachTable(ctx, tables, func(ctx context.Context, db *dataset.Session, i int) error {
+		for round, again := 0, true; again && round < maxRepairRounds; round++ {
+			again = false
+			for _, g := range c.tables[i].groups {
+				repaired, err := g.checkAndRepair(ctx, db)
+				if err := db.Tolerate(g.table, err); err != nil {
+					return fmt.Errorf("check the rules of %s: %w", g.table.Label(), err)
+				}
+				again = again || repaired
+			}
+			changed[i] = changed[i] || again
+		}
+		return nil
+	})
+
+	isChanged := map[*dataset.Table]bool{}
+	for i, t := range tables {
+		isChanged[t] = changed[i]
+	}
+	return isChanged, err
+}
+
 // maxRepairRounds allows for chains of rules, such as the order of three times.
 const maxRepairRounds = 3
 
-func (g *group) check(ctx context.Context, db *dataset.Session) error {
-	for round := 0; ; round++ {
-		broken, err := g.findBroken(ctx, db)
-		if err != nil {
-			return err
-		}
-
-		repaired := false
-		for _, v := range broken {
-			if v.repair == "" || round == maxRepairRounds {
-				continue
-			}
-			done, err := g.repair(ctx, db, v.rule)
-			if err != nil {
-				return err
-			}
-			repaired = repaired || done
-		}
-		if repaired {
-			continue
-		}
-
-		for _, v := range broken {
-			db.Report.BreakRule(g.table.Label(), v.column.Name, fmt.Sprintf(
-				"%s in the real rows, but not in %d of %d generated rows that were checked", v.text, v.rows, v.checked))
-		}
-		return nil
+func (g *group) checkAndRepair(ctx context.Context, db *dataset.Session) (repaired bool, err error) {
+	if err := g.findBroken(ctx, db); err != nil {
+		return false, err
 	}
+	for _, v := range g.broken {
+		for _, statement := range g.repairs(v.rule) {
+			tag, err := db.Exec(ctx, statement)
+			if err != nil && !dataset.CausedByRow(err) { // a constraint may forbid the new values
+				return repaired, err
+			}
+			repaired = repaired || tag.RowsAffected() > 0
+		}
+	}
+	return repaired, nil
 }
 
 // violation counts the rows that break a rule.
@@ -203,7 +234,7 @@ type violation struct {
 // chanceViolations is the number of violations that a sample of real rows may have missed, at a confidence of 99%.
 const chanceViolations = 5
 
-func (g *group) findBroken(ctx context.Context, db *dataset.Session) (broken []violation, err error) {
+func (g *group) findBroken(ctx context.Context, db *dataset.Session) error {
 	var counts []string
 	for _, r := range g.rules {
 		counts = append(counts, fmt.Sprintf("count(*) FILTER (WHERE %s AND NOT (%s)), count(%[2]s) FILTER (WHERE %[1]s)",
@@ -211,9 +242,10 @@ func (g *group) findBroken(ctx context.Context, db *dataset.Session) (broken []v
 	}
 	var found []int64
 	if err := db.Scanf(ctx, &found, "SELECT ARRAY[%s] FROM %s", strings.Join(counts, ", "), g.sample()); err != nil {
-		return nil, err
+		return err
 	}
 
+	g.broken = nil
 	for i, r := range g.rules {
 		v := violation{rule: r, rows: found[2*i], checked: found[2*i+1]}
 		var tolerated int64
@@ -221,10 +253,10 @@ func (g *group) findBroken(ctx context.Context, db *dataset.Session) (broken []v
 			tolerated = chanceViolations * v.checked / r.evidence
 		}
 		if v.rows > tolerated {
-			broken = append(broken, v)
+			g.broken = append(g.broken, v)
 		}
 	}
-	return broken, nil
+	return nil
 }
 
 // mayBreak returns the SQL condition that the build has written the values of a rule in the row t.
@@ -235,19 +267,23 @@ func (g *group) mayBreak(r *rule) string {
 	return g.table.IsNew("t")
 }
 
-// repair returns false if a constraint forbids the new values.
-func (g *group) repair(ctx context.Context, db *dataset.Session, r *rule) (bool, error) {
-	from := ""
-	condition := fmt.Sprintf("%s AND NOT (%s)", g.mayBreak(r), r.holds)
-	if g.related != nil {
-		from = fmt.Sprintf(" FROM %s p", g.related)
-		condition += " AND " + g.on
+// repairs returns the statements that repair a rule, the preferred one first.
+func (g *group) repairs(r *rule) (statements []string) {
+	isBroken := fmt.Sprintf("(%t OR %s) AND NOT (%s)", r.repairsAll, g.table.IsNew("t"), r.holds)
+	fields := quote.Fields{"table": g.table, "related": g.related, "on": g.on, "column": r.column, "value": r.repair,
+		"is_broken": isBroken}
+	if r.repoint != nil {
+		maps.Copy(fields, r.repoint)
+		statements = append(statements, quote.Fill(sqlFile("repoint"), fields))
 	}
 
-	tag, err := db.Exec(ctx, fmt.Sprintf("UPDATE %s t SET %s = %s%s WHERE %s", g.table, r.column, r.repair, from, condition))
-	if dataset.CausedByRow(err) {
-		r.repair = ""
-		return false, nil
+	switch {
+	case r.repair == "":
+	case g.related == nil:
+		statements = append(statements, quote.Fill("UPDATE {table} t SET {column} = {value} WHERE {is_broken}", fields))
+	default:
+		statements = append(statements,
+			quote.Fill("UPDATE {table} t SET {column} = {value} FROM {related} p WHERE {on} AND {is_broken}", fields))
 	}
-	return tag.RowsAffected() > 0, err
+	return statements
 }

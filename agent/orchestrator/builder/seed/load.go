@@ -269,6 +269,9 @@ func (l *loader) eachRelation(ctx context.Context, visit func(relation) error) e
 		if place.Whole && l.partitionsCaptured(place.Root) {
 			continue
 		}
+		if place.Default && len(l.schema.AddedPartitions) > 0 { // some of its rows may belong in these now
+			place = l.schema.Relations[place.Root.Label()]
+		}
 		if err := visit(relation{r, place}); err != nil {
 			return err
 		}

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"foreshadow/agent/orchestrator/builder/dataset"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
@@ -38,15 +36,21 @@ func addPartitions(ctx context.Context, o Options, shape *dataset.Session) (adde
 	if len(o.Maintained) == 0 {
 		return added, nil
 	}
-	instance, err := o.Server.Connect(ctx, o.Database)
+	instance, err := dataset.Connect(ctx, o.Server, o.Database)
 	if err != nil {
 		return added, err
 	}
-	defer instance.Close(context.WithoutCancel(ctx))
+	defer instance.Close(ctx)
+	for _, db := range []*dataset.Session{shape, instance} {
+		if err := restore.SetSearchPath(ctx, db.PgConn(), o.SearchPath); err != nil {
+			return added, err
+		}
+	}
 
 	for _, m := range o.Maintained {
+		before := len(added.labels)
 		for _, next := range m.Next {
-			err := added.add(ctx, shape.Admin, instance, m, next)
+			err := added.add(ctx, shape, instance, m, next)
 			if dataset.HasState(err, "42") { // the schema has changed meanwhile, or another table has the name
 				shape.Report.Omit(next.Name, "not created: "+dataset.Reason(err))
 				break
@@ -55,25 +59,30 @@ func addPartitions(ctx context.Context, o Options, shape *dataset.Session) (adde
 				return added, fmt.Errorf("add partition %s: %w", next.Name, err)
 			}
 		}
+		shape.Report.Note(m.Table, fmt.Sprintf("%d partitions were added, because %s", len(added.labels)-before, m.Reason))
 	}
 	return added, nil
 }
 
-func (a *addedPartitions) add(ctx context.Context, shape, instance *pgx.Conn, m Maintenance, next forecast.NextPartition) error {
-	var label, statements string
+// add creates a partition without superuser rights, because creating an index can call the application's functions.
+func (a *addedPartitions) add(ctx context.Context, shape, instance *dataset.Session, m Maintenance,
+	next forecast.NextPartition) error {
+	var label, create, setOwner string
 	bounds := fmt.Sprintf("FROM (%s) TO (%s)", next.From, next.To)
-	err := shape.QueryRow(ctx, sqlFile("add_partition"), m.Table, m.Last, next.Name, bounds).Scan(&label, &statements)
+	err := shape.Admin.QueryRow(ctx, sqlFile("add_partition"), m.Table, m.Last, next.Name, bounds).Scan(&label, &create, &setOwner)
 	if err != nil {
 		return err
 	}
-	if _, err := shape.Exec(ctx, statements); err != nil {
-		return err
-	}
-	if _, err := instance.Exec(ctx, statements); err != nil {
-		return err
+	for _, db := range []*dataset.Session{shape, instance} {
+		if err := db.Run(ctx, create); err != nil {
+			return err
+		}
+		if _, err := db.Admin.Exec(ctx, setOwner); err != nil {
+			return err
+		}
 	}
 
-	entries, err := catalog.Rows[restore.Entry](ctx, shape, sqlFile("partition_entries"), next.Name)
+	entries, err := catalog.Rows[restore.Entry](ctx, shape.Admin, sqlFile("partition_entries"), next.Name)
 	a.labels = append(a.labels, label)
 	a.entries = append(a.entries, entries...)
 	return err
@@ -101,14 +110,13 @@ type retention struct {
 type expiredPartition struct {
 	Root, Label, Name string
 	Labels            []string // of the partition and its subpartitions
-	IsDueSoon         bool     // it expires within its own width from today
+	IsDueSoon         bool     // it has rows, and expires within its own width from today
 }
 
 // plan finds the expired partitions. A table that has reached its retention keeps its size, and replaces its rows.
 func (r *retention) plan(ctx context.Context) error {
 	r.expired = map[*dataset.Table][]expiredPartition{}
 	for _, m := range r.opts.Maintained {
-		r.db.Report.Note(m.Table, fmt.Sprintf("%d partitions were added, because %s", len(m.Next), m.Reason))
 		period, err := r.readPeriod(ctx, m)
 		if err != nil {
 			return fmt.Errorf("read the retention of %s: %w", m.Table, err)
@@ -140,7 +148,7 @@ func (r *retention) readPeriod(ctx context.Context, m Maintenance) (string, erro
 	}
 	for _, schema := range schemas {
 		periods, err := catalog.On(r.db.Conn)(ctx, fmt.Sprintf("SELECT coalesce(retention, '') FROM %s.part_config "+
-			"WHERE parent_table = (SELECT relnamespace::regnamespace || '.' || relname FROM pg_class WHERE oid = to_regclass(%s))",
+			"WHERE parent_table = array_to_string(parse_ident(%s), '.')",
 			schema, quote.Literal(m.Table)))
 		if err != nil || len(periods) > 0 {
 			return strings.Join(periods, ""), err
@@ -156,6 +164,7 @@ func (r *retention) readPeriod(ctx context.Context, m Maintenance) (string, erro
 func (r *retention) drop(ctx context.Context) error {
 	for _, t := range r.schema.Tables {
 		dropped := 0
+		lostRows := false
 		for _, p := range r.expired[t] {
 			var rows int64
 			var parent string
@@ -177,10 +186,24 @@ func (r *retention) drop(ctx context.Context) error {
 			maps.DeleteFunc(r.schema.Relations, func(label string, _ dataset.Relation) bool { return slices.Contains(p.Labels, label) })
 			t.Target = max(t.Target-rows, min(t.Target, 0))
 			t.Shrunk = true
+			lostRows = lostRows || rows > 0
 		}
 		if dropped > 0 {
 			r.db.Notef(t, "%d partitions were dropped, because they expire before the horizon", dropped)
 		}
+		if lostRows {
+			r.reportOutdatedSummaries(t)
+		}
 	}
 	return nil
+}
+
+func (r *retention) reportOutdatedSummaries(child *dataset.Table) {
+	for _, t := range r.schema.Tables {
+		for _, d := range t.Derived {
+			if d.Child == child && d.Column.IsQuantity() {
+				r.db.Report.BreakRule(t.Label(), d.Column.Name, "still includes the expired rows of "+child.Label())
+			}
+		}
+	}
 }

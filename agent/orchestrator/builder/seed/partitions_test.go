@@ -27,9 +27,10 @@ DO $$ DECLARE p record; BEGIN
   END LOOP;
 END $$;
 CREATE INDEX ON orders_1 (id DESC);
-ALTER TABLE orders_1 OWNER TO app;
+ALTER TABLE orders_1 OWNER TO app, ADD CHECK (at < '2026-12-06Z');
+INSERT INTO orders VALUES (0, '2027-01-10Z', 'booked far ahead');
 INSERT INTO orders SELECT n, timestamptz '2026-11-22Z' - (1000 - n) * interval '6 hours', 'x' FROM generate_series(1, 1000) n;
-INSERT INTO manual SELECT id, at FROM orders;
+INSERT INTO manual SELECT id, at FROM orders WHERE id > 0;
 INSERT INTO logs SELECT n, timestamptz '2026-11-22Z' - (500 - n) * interval '1 hour' FROM generate_series(1, 500) n;
 CREATE TABLE refunds (order_id int, at timestamptz, FOREIGN KEY (order_id, at) REFERENCES orders)`
 
@@ -50,11 +51,11 @@ func TestMaintainedPartitionsFollowTheHorizon(t *testing.T) {
 	report := source.Build(t.Context(), t, "later", seed.Options{
 		Maintained: []seed.Maintenance{maintain("orders", 0), maintain("logs", 3*week)},
 		Projection: dataset.Projection{From: now, To: now.Add(13 * week),
-			Targets: map[string]int64{"public.orders": 1364, "public.logs": 2684, "public.manual": 1364}},
+			Targets: map[string]int64{"public.orders": 1365, "public.logs": 2684, "public.manual": 1364}},
 	})
 
 	source.Expect(t, "later", map[string]string{
-		"new rows are in new partitions": "SELECT count(*) = 1364 AND count(*) FILTER (WHERE tableoid = 'orders_12'::regclass) > 20 FROM orders",
+		"new rows are in new partitions": "SELECT count(*) = 1365 AND count(*) FILTER (WHERE tableoid = 'orders_12'::regclass) > 20 FROM orders",
 		"the default partition is empty": "SELECT count(*) = 0 FROM orders_default",
 		"the model's indexes and owner": `SELECT count(*) = 3 AND bool_and(relowner = 'app'::regrole) FROM pg_index
 			JOIN pg_class c ON c.oid = indrelid WHERE relname = 'orders_14'`,
@@ -64,7 +65,8 @@ func TestMaintainedPartitionsFollowTheHorizon(t *testing.T) {
 		"retention keeps the size":    "SELECT count(*) = 500 AND min(at) > '2027-01-31' FROM logs",
 		"other tables end as before":  "SELECT count(*) = 1364 AND max(at) < '2026-12-06Z' FROM manual",
 	})
-	if got := report.Differences.Filter(func(d difference.Difference) bool { return d.Kind != difference.Generated }); got != nil {
-		t.Errorf("differences = %v, want only generated rows", got)
+	got := report.Differences.Filter(func(d difference.Difference) bool { return d.Kind != difference.Generated })
+	if len(got) != 1 || got[0].Kind != difference.PartitionsEnd || got[0].Table != "public.manual" {
+		t.Errorf("differences = %v, want only that the partitions of manual end", got)
 	}
 }

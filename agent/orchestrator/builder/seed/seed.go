@@ -146,7 +146,7 @@ func populate(ctx context.Context, db *dataset.Session, sh *dataset.Schema, o Op
 		// Add the new rows.
 		rows.Plan, rules.Find, constraints.start, grow, placeholders.Fill, space.spreadFilled,
 		// Validation may delete new rows, so the values that depend on them are written afterward.
-		constraints.validate, rows.LinkRevisions, rules.Check, rows.NumberNested, rows.CountChildren, partitions.drop,
+		constraints.validate, partitions.drop, rows.LinkRevisions, rules.Check, rows.NumberNested, rows.CountChildren,
 		rows.MeasureFinalFanOuts, constraints.refresh, end.finish)
 }
 

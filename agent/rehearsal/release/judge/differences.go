@@ -141,7 +141,7 @@ func questionResult(j *judgment, result objection) objection {
 func judgeDifferences(j *judgment) {
 	touched := j.Differences.NamedIn(j.touchedNames())
 	for _, kind := range []difference.Kind{difference.Sample, difference.NotGrown, difference.Excluded, difference.Omitted,
-		difference.BrokenRule} {
+		difference.BrokenRule, difference.PartitionsEnd} {
 		if some := touched.Of(kind); len(some) > 0 {
 			j.addDetail("measured on an instance in which %s", some)
 		}

@@ -32,7 +32,7 @@ INSERT INTO run_states SELECT md5(id::text || step)::uuid, id,
   created + step * interval '1 minute' FROM runs, generate_series(1, 3) step;
 UPDATE runs r SET (state_id, state_type) = (SELECT id, type FROM run_states WHERE id = md5(r.id::text || 3)::uuid);
 
--- Nothing can repair these: the first column is in a key, and the second has no room for a longer number.
+-- Nothing can repair these: the first column is in a key, and the second is too short to be drawn at random.
 CREATE TABLE mirrors (id int PRIMARY KEY, project_id int NOT NULL REFERENCES projects, slug text, code text UNIQUE,
   created_at timestamptz NOT NULL, UNIQUE (id, slug));
-INSERT INTO mirrors SELECT 1000 + id, id, slug, 'M' || 899 + id, created_at FROM projects;
+INSERT INTO mirrors SELECT 1000 + id, id, slug, 'M' || translate((100 + id)::text, '0123456789', 'abcdefghij'), created_at FROM projects;

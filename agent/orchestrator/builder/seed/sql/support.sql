@@ -116,13 +116,22 @@ $$ SELECT left(path, -step) || foreshadow_seed.digits(n, '0123456789ABCDEFGHIJKL
 CREATE FUNCTION renew(v bytea, kind text, n bigint) RETURNS bytea LANGUAGE sql IMMUTABLE STRICT AS
 $$ SELECT overlay(v PLACING substr(sha512(convert_to(kind || n, 'UTF8')), 1, least(64, greatest(8, length(v)))) FROM 1) $$;
 
--- Changes each element of a vector by up to 5%, differently for each n. The length stays the same, because applications
--- often normalize it.
-CREATE FUNCTION nearby(v real[], n bigint) RETURNS real[] LANGUAGE sql IMMUTABLE STRICT AS
-$$ SELECT array_agg(coalesce(moved * scale, 0) ORDER BY i)
-  FROM (SELECT i, moved, sqrt(sum(x::float8 * x) OVER () / nullif(sum(moved * moved) OVER (), 0)) AS scale
-    FROM (SELECT i, x, x * (1 + 0.05::float8 * hashint8(n * 20011 + i) / 2147483648) AS moved
-      FROM unnest(v) WITH ORDINALITY e(x, i)) changed) scaled $$;
+-- Turns a vector by a small angle within two of its dimensions, differently for each n. Its length stays the same, because
+-- applications often normalize it.
+CREATE FUNCTION nearby(v real[], n bigint) RETURNS real[] LANGUAGE plpgsql IMMUTABLE STRICT AS
+$$
+DECLARE
+  i integer := 1 + n % cardinality(v);
+  k integer := 1 + (n + 1) % cardinality(v);
+  angle float8 := 0.02 + 0.06 * (hashint8(n) & 1048575) / 1048576;
+  x float8 := v[i];
+  y float8 := v[k];
+BEGIN
+  v[i] := x * cos(angle) - y * sin(angle);
+  v[k] := x * sin(angle) + y * cos(angle);
+  RETURN v;
+END
+$$;
 
 -- Shifts a range by whole units or days.
 CREATE FUNCTION bounds(v anyrange) RETURNS text LANGUAGE sql IMMUTABLE AS
