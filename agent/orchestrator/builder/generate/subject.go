@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
@@ -17,7 +18,7 @@ type subject struct {
 	*foreignKey
 	kind   string   // SQL for the kind of row t
 	common []string // the kinds that many parents have
-	once   []string // those that a parent has at most once
+	once   []string // those that a parent has at most once, or a fixed number of times
 	late   bool     // rows arrive for parents that are older than the window, and the copies go to their heirs
 }
 
@@ -91,7 +92,11 @@ func (p *planner) readSubject(ctx context.Context, t *table) error {
 	unique := slices.ContainsFunc(t.keys, func(k *key) bool {
 		return slices.Equal(k.Columns, f.Columns) && k.Predicate == ""
 	})
-	if unique {
+	isFixed, err := p.hasFixedFamilies(ctx, t, f)
+	if err != nil {
+		return err
+	}
+	if unique || isFixed {
 		s.common = []string{""}
 		s.once = []string{""}
 	} else if err := p.readKinds(ctx, t, s); err != nil {
@@ -100,6 +105,29 @@ func (p *planner) readSubject(ctx context.Context, t *table) error {
 
 	t.subject = s
 	return p.readLateness(ctx, t, s)
+}
+
+// hasFixedFamilies reports whether each parent gets the same number of rows at once, as a feature gets one for each
+// environment. Such rows are copied exactly as often as their parent.
+func (p *planner) hasFixedFamilies(ctx context.Context, t *table, f *foreignKey) (isFixed bool, err error) {
+	size := ratio(t.Rows, f.parent.Rows)
+	if size < 1.5 || math.Abs(size-math.Round(size)) > 0.1 {
+		return false, nil
+	}
+
+	created := "NULL::timestamptz"
+	if t.HasCreationTime() {
+		created = t.Time.At("t")
+	}
+	err = p.db.Scan(ctx, quote.Fill(sqlFile("fixed_family"), quote.Fields{
+		"created":   created,
+		"child":     t,
+		"reference": f.ColumnIdent(),
+		"is_chosen": t.isChosen("t", f.Columns, t.parentStep(f)),
+		"min_rows":  inspect.MinRows,
+		"threshold": inspect.MatchThreshold,
+	}), &isFixed)
+	return isFixed, err
 }
 
 // readKinds finds the common kinds of children. All are of one kind, unless parents have several.

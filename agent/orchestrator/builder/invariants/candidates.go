@@ -51,7 +51,8 @@ func timeOrder(earlier *dataset.Column, row string, later *dataset.Column) *rule
 // mayRepair reports whether a column can take another value without affecting a key or a row's visibility.
 func mayRepair(t *dataset.Table, c *dataset.Column, secured bool) bool {
 	mayControlVisibility := c.Pinned || !c.LastModified && (secured || c.InView)
-	return t.Updatable(c) && !c.Excluded && !mayControlVisibility
+	isInKey := c == t.Time && slices.ContainsFunc(t.Columns, func(key *dataset.Column) bool { return key.Form.Clock != nil })
+	return t.Updatable(c) && !c.Excluded && !isInKey && !mayControlVisibility
 }
 
 // referenceRules returns the candidates between a row and the row that it refers to.

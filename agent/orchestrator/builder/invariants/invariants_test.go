@@ -41,22 +41,26 @@ func TestBookkeepingStaysTrueOrIsReported(t *testing.T) {
 	report := source.Build(t.Context(), t, "later", seed.Options{
 		Projection: dataset.Projection{From: now, To: now.AddDate(0, 0, 90), Targets: map[string]int64{
 			"public.projects": 122, "public.issues": 2200, "public.reviews": 860, "public.last_numbers": 244, "public.runs": 980,
-			"public.run_states": 2850, "public.mirrors": 122,
+			"public.run_states": 2850, "public.mirrors": 122, "public.pages": 122, "public.versions": 2200,
 		}},
 	})
 	source.Expect(t, "later", bookkeeping)
+	const realPages = "SELECT string_agg((published, first_id)::text, '' ORDER BY id) FROM pages WHERE id <= 100"
+	if got, want := source.Query(t, "later", realPages)[0][0], source.Query(t, source.Database, realPages)[0][0]; got != want {
+		t.Errorf("the real pages are %s, want them unchanged: %s", got, want)
+	}
 
 	var broken []string
 	for _, d := range report.Differences.Of(difference.BrokenRule, difference.NotGrown) {
 		broken = append(broken, d.Subject())
 	}
-	want := []string{"column public.mirrors.slug", "column public.mirrors.code"}
+	want := []string{"column public.pages.published", "column public.mirrors.slug", "column public.mirrors.code"}
 	if !slices.Equal(broken, want) {
 		t.Errorf("broken rules = %v, want %v; the report is %v", broken, want, report.Rows)
 	}
 
 	report.SummarizeWarnings()
-	const warning = "generated rows break a rule in public.mirrors; see foreshadow.instance_differences"
+	const warning = "generated rows break a rule in public.mirrors, public.pages; see foreshadow.instance_differences"
 	if got := report.Rows[len(report.Rows)-1].Result; got != warning {
 		t.Errorf("warning = %q, want %q", got, warning)
 	}

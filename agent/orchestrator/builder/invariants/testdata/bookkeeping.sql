@@ -32,6 +32,15 @@ INSERT INTO run_states SELECT md5(id::text || step)::uuid, id,
   created + step * interval '1 minute' FROM runs, generate_series(1, 3) step;
 UPDATE runs r SET (state_id, state_type) = (SELECT id, type FROM run_states WHERE id = md5(r.id::text || 3)::uuid);
 
+-- A view shows the versions up to the published one, so that number must not advance. A page points to its oldest version.
+CREATE TABLE pages (id int PRIMARY KEY, published int, first_id int, created_at timestamptz NOT NULL);
+CREATE TABLE versions (LIKE issues INCLUDING ALL, FOREIGN KEY (project_id) REFERENCES pages);
+INSERT INTO pages SELECT id, 0, NULL, created_at FROM projects;
+INSERT INTO versions SELECT id, project_id, number, NULL, created_at FROM issues;
+UPDATE pages p SET (published, first_id) = (SELECT max(number), min(id) FROM versions WHERE project_id = p.id);
+ALTER TABLE pages ADD FOREIGN KEY (first_id) REFERENCES versions;
+CREATE VIEW visible AS SELECT v.id FROM versions v JOIN pages p ON p.id = project_id AND number <= published;
+
 -- Nothing can repair these: the first column is in a key, and the second is too short to be drawn at random.
 CREATE TABLE mirrors (id int PRIMARY KEY, project_id int NOT NULL REFERENCES projects, slug text, code text UNIQUE,
   created_at timestamptz NOT NULL, UNIQUE (id, slug));
