@@ -2,6 +2,7 @@ package registry
 
 import (
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -13,7 +14,7 @@ func TestRecordsOfEachVersionNameTheirServers(t *testing.T) {
 	}
 	all, err := files.load()
 	for name, server := range map[string]string{"version1": "version1", "version2": "version2-1.baseline",
-		"version3": "version3-1", "version4": "version4.ud4xbbke", "version5": "version5"} {
+		"version3": "version3-1", "version4": "version4.ud4xbbke", "version5": "version5", "version6": "version6"} {
 		if r := all[name]; err != nil || r.State != Ready || !r.OwnsServer(server) {
 			t.Errorf("record %s = %+v (%v), want a ready one with server %s", name, r, err, server)
 		}
@@ -23,7 +24,11 @@ func TestRecordsOfEachVersionNameTheirServers(t *testing.T) {
 		t.Errorf("warnings of version5 = %q and %q, want one of each", c.NotGrowing, c.ShortHistory)
 	}
 
-	if err := os.WriteFile(files.Path("future"), []byte(`{"format": 6}`), 0o600); err != nil {
+	if r := all["version6"]; !strings.Contains(r.Caveats(), "break a rule in public.codes") {
+		t.Errorf("caveats of version6 = %q, want its broken rule", r.Caveats())
+	}
+
+	if err := os.WriteFile(files.Path("future"), []byte(`{"format": 7}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := files.load(); err == nil {
