@@ -10,6 +10,7 @@ import (
 
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/builder/seed"
+	"foreshadow/agent/orchestrator/builder/seed/seedtest"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/sql/history"
 )
@@ -29,11 +30,11 @@ func TestUncapturedTableIsADifference(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.CreateDatabase(t, "built")
-	if err := (bare{p}).Load(within(t), "built", pre, true); err != nil {
+	if err := (seedtest.Server{Server: p.Server}).Load(within(t), "built", pre); err != nil {
 		t.Fatal(err)
 	}
 
-	report, err := seed.Build(within(t), seed.Options{Server: bare{p}, Database: "built", Post: post,
+	report, err := seed.Build(within(t), seed.Options{Server: seedtest.Server{Server: p.Server}, Database: "built", Post: post,
 		Excluded: history.Exclusions{{Schema: "public", Table: "hidden"}}})
 	if err != nil {
 		t.Fatal(err)

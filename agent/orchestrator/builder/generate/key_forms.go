@@ -21,51 +21,51 @@ const (
 
 // readForm finds the form of the values of key, an expression over the row t. Values that are too short to be drawn at
 // random get a counter instead.
-func (p keyPlanner) readForm(ctx context.Context, t *table, u *uniqueValues, key string) (err error) {
-	u.form = u.column.Form
-	if u.form.Clock == nil {
-		if u.form, err = inspect.ReadKeyForm(ctx, p.db, t.Table, key, p.projection); err != nil {
+func (p keyPlanner) readForm(ctx context.Context, t *table, f *uniqueValues, key string) (err error) {
+	f.form = f.column.Form
+	if f.form.Clock == nil {
+		if f.form, err = inspect.ReadKeyForm(ctx, p.db, t.Table, key, p.projection); err != nil {
 			return err
 		}
 	}
-	u.keepsTime = t.Moved
-	if u.form.Clock != nil && p.projection.Backdate > 0 {
-		p.db.Reportf(t, fidelity.CheckRule, "the times inside %s were not moved to the application's clock", u.column.Name)
+	f.keepsTime = t.Moved
+	if f.form.Clock != nil && p.projection.Backdate > 0 {
+		p.db.Reportf(t, fidelity.CheckRule, "the times inside %s were not moved to the application's clock", f.column.Name)
 	}
 
-	collisions := float64(t.NewRows) * float64(t.Rows+t.NewRows/2) / u.form.Possibilities()
+	collisions := float64(t.NewRows) * float64(t.Rows+t.NewRows/2) / f.form.Possibilities()
 	if collisions < minExpectedCollisions {
 		return nil
 	}
-	seed := u.seed
+	seed := f.seed
 	for attempt := 0; attempt < maxSeeds && collisions <= maxExpectedCollisions; attempt++ {
-		u.seed = fmt.Sprintf("(%s || '%d:')", seed, attempt)
+		f.seed = fmt.Sprintf("(%s || '%d:')", seed, attempt)
 		query := quote.Fill(sqlFile("unused_keys"), quote.Fields{
 			"key":      key,
 			"table":    t,
-			"new_key":  u.formedValue("model", "j", "NULL"),
+			"new_key":  f.formedValue("model", "j", "NULL"),
 			"new_rows": t.NewRows,
-			"length":   cmp.Or(u.form.Tail, keyform.MaxTail),
+			"length":   cmp.Or(f.form.Tail, keyform.MaxTail),
 		})
 		var areUnused bool
 		if err := p.db.Scan(ctx, query, &areUnused); err != nil || areUnused {
 			return err
 		}
 	}
-	u.form.Kind = keyform.Counted
+	f.form.Kind = keyform.Counted
 	return nil
 }
 
 // formedValue returns SQL for a new key of the column's form, as a text or number. v is the donor's key, j the row's
 // number, and at its creation time.
-func (u *uniqueValues) formedValue(v, j, at string) string {
-	form := u.form
-	seeded := u.seed + " || " + j
+func (f *uniqueValues) formedValue(v, j, at string) string {
+	form := f.form
+	seeded := f.seed + " || " + j
 	var ticks string
 	if form.Clock != nil {
 		ticks = form.Clock.Ticks("date_part('epoch', " + at + ")")
 	}
-	if form.Clock != nil && u.keepsTime { // a tick later, so that the copy cannot equal its donor
+	if form.Clock != nil && f.keepsTime { // a tick later, so that the copy cannot equal its donor
 		ticks = form.Clock.Ticks(form.Clock.Seconds(v)) + " + 1"
 	}
 
@@ -76,7 +76,7 @@ func (u *uniqueValues) formedValue(v, j, at string) string {
 			digits = fmt.Sprintf("overlay(overlay(%s PLACING '%s' FROM 13) PLACING to_hex(8 + %s %% 4) FROM 17)", digits,
 				form.Version, j)
 		}
-		return u.asUUID(v, withTicks(form.Clock, digits, ticks))
+		return f.asUUID(v, withTicks(form.Clock, digits, ticks))
 	case form.Kind == keyform.Token:
 		tail := randomCharacters(seeded, form.Alphabet, form.Tail)
 		for _, span := range form.Kept {
@@ -92,13 +92,13 @@ func (u *uniqueValues) formedValue(v, j, at string) string {
 }
 
 // laterKey returns SQL for the key v with a time that is later by some seconds. The key's form must have a clock.
-func (u *uniqueValues) laterKey(v string, seconds float64) string {
-	clock := u.form.Clock
+func (f *uniqueValues) laterKey(v string, seconds float64) string {
+	clock := f.form.Clock
 	distance := int64(seconds / clock.Tick)
 	ticks := fmt.Sprintf("%s + %d", clock.Ticks(fmt.Sprintf("%s + %g", clock.Seconds(v), clock.Tick/2)), distance)
-	switch u.form.Kind {
+	switch f.form.Kind {
 	case keyform.UUID:
-		return u.asUUID(v, withTicks(clock, "right(replace("+v+"::text, '-', ''), 32)", ticks))
+		return f.asUUID(v, withTicks(clock, "right(replace("+v+"::text, '-', ''), 32)", ticks))
 	case keyform.Token:
 		tail := fmt.Sprintf("right(%s::text, %d)", v, clock.Length)
 		return fmt.Sprintf("(left(%s::text, -%d) || %s)", v, clock.Length, withTicks(clock, tail, ticks))
@@ -108,12 +108,12 @@ func (u *uniqueValues) laterKey(v string, seconds float64) string {
 }
 
 // asUUID returns SQL that writes 32 hexadecimal digits as the column does, after the prefix of v.
-func (u *uniqueValues) asUUID(v, digits string) string {
-	if !u.column.IsText() {
+func (f *uniqueValues) asUUID(v, digits string) string {
+	if !f.column.IsText() {
 		return digits
 	}
 	text := "(" + digits + ")::uuid::text"
-	if u.form.IsUpper {
+	if f.form.IsUpper {
 		text = "upper(" + text + ")"
 	}
 	return fmt.Sprintf("(left(%s::text, -36) || %s)", v, text)
