@@ -13,7 +13,7 @@ import (
 )
 
 // readGroups finds the UUIDs that tie a few rows together for a short time, such as the events of a visit. The copies of
-// such rows form a group of their own.
+// such rows form a separate group.
 func (p *planner) readGroups(ctx context.Context, t *table) error {
 	if !t.HasCreationTime() {
 		return nil

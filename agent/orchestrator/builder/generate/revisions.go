@@ -26,7 +26,7 @@ func (t *table) joinCurrent() (joins, conditions string) {
 	return joins, conditions
 }
 
-// LinkRevisions repairs the rows that refer to one of their own children, as a page does to its current revision. The
+// LinkRevisions repairs the rows that refer to one of their children, as a page does to its current revision. The
 // tables are scaled separately, so the page's copy may refer to a revision of another page.
 func (g *Generator) LinkRevisions(ctx context.Context) error {
 	for _, t := range g.schema.tables {

@@ -26,7 +26,7 @@ func referable(sh *dataset.Schema) tableNames {
 	return names
 }
 
-// byKeyName returns the tables whose key has a name of its own, such as event_id. Other tables use that name for references.
+// byKeyName returns the tables whose key has a distinctive name, such as event_id. Other tables use that name for references.
 func byKeyName(sh *dataset.Schema) map[[2]string]*dataset.Table {
 	tables := map[[2]string]*dataset.Table{}
 	for _, t := range sh.Tables {
@@ -74,7 +74,7 @@ func (in Inspector) inferReferences(ctx context.Context, t *dataset.Table) error
 	return nil
 }
 
-// inferPointers adds undeclared references from a row to one of its own children, such as state_id for the rows of
+// inferPointers adds undeclared references from a row to one of its children, such as state_id for the rows of
 // task_states. The child's name must contain the column's last word, and the children must refer back to the row.
 func (in Inspector) inferPointers(ctx context.Context, t *dataset.Table) error {
 	for _, c := range t.Columns {

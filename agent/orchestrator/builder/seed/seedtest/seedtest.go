@@ -21,7 +21,7 @@ import (
 	"foreshadow/sql/result"
 )
 
-// Server stands in for the server of an instance.
+// Server replaces the server of an instance.
 type Server struct{ *pgtest.Server }
 
 // Connect opens a superuser's connection.
@@ -49,7 +49,7 @@ func (b Server) Load(ctx context.Context, database, path string) error {
 	return nil
 }
 
-// Source stands in for the shadow and the mirror of a database.
+// Source replaces the shadow and the mirror of a database.
 type Source struct {
 	*pgtest.Server
 	Database string
