@@ -22,7 +22,10 @@ func TestRowsStayRelatedWithoutForeignKeys(t *testing.T) {
 			FROM (SELECT max(created_at) - min(created_at) AS span FROM page_views GROUP BY visit) s`,
 		"a purchase has the time of its view": `SELECT bool_and((p.created_at = v.created_at) IS TRUE)
 			FROM purchases p LEFT JOIN page_views v USING (view_id)`,
-		"statistics count the views": "SELECT bool_and(views = (SELECT count(*) FROM page_views WHERE team_id = s.team_id)) FROM team_stats s",
+		"statistics count the views":           "SELECT bool_and(views = (SELECT count(*) FROM page_views WHERE team_id = s.team_id)) FROM team_stats s",
+		"threads point to their first message": "SELECT bool_and(first_message_id = (SELECT min(id) FROM messages WHERE thread_id = t.id)) FROM threads t",
+		"replies stay in their thread": `SELECT count(*) = 2 * (SELECT count(*) FROM threads) FROM messages m
+			JOIN threads t ON (t.id, first_message_id) = (thread_id, parent_id)`,
 		"logs have their task": `SELECT bool_and(id IS NOT NULL)
 			FROM task_logs LEFT JOIN tasks ON (id, inserted_at) = (task_id, task_inserted_at)`,
 	}
@@ -33,7 +36,7 @@ func TestRowsStayRelatedWithoutForeignKeys(t *testing.T) {
 	source.Build(t.Context(), t, "later", seed.Options{
 		Projection: dataset.Projection{From: now, To: now.AddDate(0, 0, 90), Targets: map[string]int64{
 			"public.teams": 780, "public.page_views": 2340, "public.purchases": 780, "public.team_stats": 780, "public.tasks": 780,
-			"public.task_logs": 1560, "public.environments": 1540,
+			"public.task_logs": 1560, "public.environments": 1540, "public.threads": 780, "public.messages": 2340,
 		}},
 	})
 

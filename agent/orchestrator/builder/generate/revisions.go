@@ -89,16 +89,20 @@ func (g *Generator) pointToOwnChildren(ctx context.Context, current, owner *fore
 		"is_new":       t.IsNew("t"),
 		"child_is_new": child.IsNew("c"),
 		"age_order":    order[0],
-		"newest_first": strings.Join(append(order, "c."+current.KeyIdent()), " DESC NULLS LAST, ") + " DESC",
+		"oldest_first": strings.Join(order, ", "),
 		"threshold":    inspect.MatchThreshold,
 		"min_rows":     inspect.MinRows / 2,
 	}
-	var isNewest bool
-	if err := g.db.Scan(ctx, quote.Fill(sqlFile("refers_to_newest"), fields), &isNewest); err != nil {
+	var isOldest, isNewest bool
+	if err := g.db.Scan(ctx, quote.Fill(sqlFile("pointer_targets"), fields), &isOldest, &isNewest); err != nil {
 		return err
 	}
 
-	fields["is_newest"] = isNewest
+	fields["is_newest"] = isNewest && !isOldest
+	fields["preferred_first"] = strings.Join(order, " DESC NULLS LAST, ") + " DESC"
+	if isOldest {
+		fields["preferred_first"] = fields["oldest_first"]
+	}
 	if err := g.db.Run(ctx, quote.Fill(sqlFile("link_revision"), fields)); err != nil {
 		return err
 	}

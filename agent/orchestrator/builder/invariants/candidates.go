@@ -81,8 +81,8 @@ func referenceRules(t *dataset.Table, f *dataset.ForeignKey, secured bool) *grou
 			if mayRepair(t, c, secured) || mayRedirect(t, c, secured) {
 				r.repair = fmt.Sprintf("p.%s::text::%s", other, c.TypeName)
 			}
-			if t.Reference(c.Name) != nil && parent != t && mayRedirect(t, reference, secured) {
-				r.repoint = quote.Fields{"reference": reference, "key": f.KeyIdent(), "other": other}
+			if t.Reference(c.Name) != nil && mayRedirect(t, reference, secured) {
+				r.repoint = repointing(t, f, other)
 			}
 			g.rules = append(g.rules, r)
 		}
@@ -97,6 +97,21 @@ func referenceRules(t *dataset.Table, f *dataset.ForeignKey, secured bool) *grou
 		g.rules = append(g.rules, r)
 	}
 	return g
+}
+
+// repointing returns the fields of repoint.sql, or nil. Within one table, a row can only take the first row of its group,
+// because a later one could form a cycle.
+func repointing(t *dataset.Table, f *dataset.ForeignKey, shared *dataset.Column) quote.Fields {
+	fields := quote.Fields{"reference": f.ColumnIdent(), "key": f.KeyIdent(), "other": shared, "order": "DESC", "is_allowed": true}
+	if f.Parent != t {
+		return fields
+	}
+	if key := f.Referenced(f.Columns[0]); !key.IsInteger() && key.Form.Clock == nil {
+		return nil
+	}
+	fields["order"] = "ASC"
+	fields["is_allowed"] = "fitting.key < t." + f.KeyIdent()
+	return fields
 }
 
 // comparable returns SQL for a column's value in a type that has an equality operator.

@@ -1,8 +1,8 @@
--- Points a row at its newest child if it refers to none of its own children. If the reference is always to the newest
+-- Points a row at its preferred child if it refers to none of its children. If the reference is always to the newest
 -- child, it also follows new children.
 UPDATE {table} t SET {reference} = own.child
 FROM (
-  SELECT t.{key} AS key, (array_agg(c.{child_key} ORDER BY {newest_first}))[1] AS child
+  SELECT t.{key} AS key, (array_agg(c.{child_key} ORDER BY {preferred_first}))[1] AS child
   FROM {table} t JOIN {child} c ON {owns}
   WHERE {is_newest} OR {is_new} AND t.{reference}::text NOT IN ('0', '')
   GROUP BY 1

@@ -18,6 +18,13 @@ INSERT INTO team_stats SELECT id, (SELECT count(*) FROM page_views WHERE team_id
 CREATE TABLE environments (team_id uuid REFERENCES teams, name text, PRIMARY KEY (team_id, name));
 INSERT INTO environments SELECT id, unnest('{development,production}'::text[]) FROM teams;
 
+-- A thread points to its first message. The key on two references makes the messages go through a staging table.
+CREATE TABLE threads (id int PRIMARY KEY, first_message_id int, created_at timestamptz);
+CREATE TABLE messages (id int PRIMARY KEY, thread_id int REFERENCES threads, parent_id int REFERENCES messages,
+  settings_id int REFERENCES settings, created_at timestamptz, UNIQUE (thread_id, settings_id));
+INSERT INTO threads SELECT n, 3 * n + 1, at FROM steps;
+INSERT INTO messages SELECT 3 * n + k, n, nullif(3 * n + 1, 3 * n + k), k, at FROM steps, generate_series(1, 3) k;
+
 CREATE TABLE tasks (id bigint, inserted_at timestamptz, PRIMARY KEY (id, inserted_at)) PARTITION BY RANGE (inserted_at);
 CREATE TABLE all_tasks PARTITION OF tasks DEFAULT;
 INSERT INTO tasks TABLE steps;
