@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from http.client import HTTPConnection, HTTPException
 from string import Template
+from typing import Any
 
 from deployment import API_TOKEN, OWNER, TIMEOUT_SECONDS, Deployment, free_port
 from versions import VersionedApplication
@@ -27,64 +28,24 @@ class Call:
     error: str
 
 
-class Traffic(ExitStack):
-    """Runs one client for each request, so that a blocked request does not delay the others. It can be restarted."""
+class Client:
+    """Sends requests to an application on a free port. The settings are those of a history.toml."""
 
-    def __init__(self, deployment: Deployment, application: VersionedApplication) -> None:
-        super().__init__()
-        self.deployment = deployment
-        self.application = application
+    def __init__(self, settings: dict[str, Any]) -> None:
+        self.settings = settings
         self.port = free_port()
-        self.pause = PAUSE_SECONDS
-        self.role = OWNER
-        self.calls: list[list[Call]] = []  # for each client
-        self.log = deployment.directory / "primary.log"
-        self.log_offset = 0  # where the primary's log of the current version and database begins
 
-    def serve(self, version: str, wrapper: Sequence[str] = ()) -> None:
-        """Replaces the running version, and checks that it answers every request. The wrapper runs the server."""
-        self.close()
-        name = f"server-{version}"
-        command = ["env", f"PGUSER={self.role}", *wrapper, *self.application.control("serve", version, str(self.port))]
-        self.deployment.spawn(name, command, self.application.root)
-        self.callback(self.deployment.stop, name)
-        self.log_offset = self.log.stat().st_size
-
-        requests = [[entry] if isinstance(entry, str) else entry for entry in self.application.settings["requests"]]
-        for old, new in self.application.settings.get("moved", {}).get(version, {}).items():
-            requests = [[step.replace(old, new) for step in steps] for steps in requests]
-
+    def wait_for_server(self, deployment: Deployment, steps: list[str]) -> None:
         deadline = time.monotonic() + TIMEOUT_SECONDS
-        while "ConnectionRefusedError" in self.send(requests[0]).error and time.monotonic() < deadline:
-            self.deployment.check_processes()
+        while "ConnectionRefusedError" in self.send(steps).error and time.monotonic() < deadline:
+            deployment.check_processes()
             time.sleep(0.2)
 
-        failures = [call for call in map(self.send, requests) if call.error]
-        if failures:
-            raise SystemExit(f"{self.application.name} {version} fails on its own schema: {failures}")
-
-        stopped = threading.Event()
-        self.calls = [[] for _ in requests]
-        self.callback(self.calls.clear)
-        for steps, calls in zip(requests, self.calls, strict=True):
-            client = threading.Thread(target=self.repeat, args=(steps, calls, stopped))
-            client.start()
-            self.callback(client.join)
-            self.callback(stopped.set)
-
-    def repeat(self, steps: list[str], calls: list[Call], stopped: threading.Event) -> None:
-        pause = self.pause
-        while not stopped.wait(pause * random.uniform(0.5, 1.5)):
-            call = self.send(steps)
-            calls.append(call)
-
-            # Slow answers reduce the rate, so that the traffic does not starve the migration.
-            pause = min(self.pause + 4 * call.seconds / len(steps), PAUSE_SECONDS)
-
-    def send(self, steps: list[str]) -> Call:
-        """Sends the steps of a request in order, until one fails."""
+    def send(self, steps: list[str], row: dict[str, str] | None = None) -> Call:
+        """Sends the steps of a request in order, until one fails. They can name the columns of the row."""
         number = str(random.randint(1, 1000))
         values = {"number": number, "hash": hashlib.md5(number.encode()).hexdigest(), "unique": uuid.uuid4().hex}
+        values |= row or {}
         start = time.monotonic()
         error = ""
         try:
@@ -100,7 +61,7 @@ class Traffic(ExitStack):
         return Call(" ".join(steps[0].split()[:2]), start, time.monotonic() - start, error)
 
     def exchange(self, method: str, path: str, body: str | None = None) -> str:
-        settings = self.application.settings
+        settings = self.settings
         headers = {"Content-Type": "application/json", "Authorization": settings.get("authorization", "") + API_TOKEN}
         with closing(HTTPConnection("127.0.0.1", self.port, timeout=120)) as connection:
             connection.request(method, settings.get("prefix", "") + path, body, headers)
@@ -110,6 +71,58 @@ class Traffic(ExitStack):
         if response.status >= 300:
             raise HTTPException(f"status {response.status}: {content[:1000]}")
         return content
+
+
+class Traffic(ExitStack):
+    """Runs one client for each request, so that a blocked request does not delay the others. It can be restarted."""
+
+    def __init__(self, deployment: Deployment, application: VersionedApplication) -> None:
+        super().__init__()
+        self.deployment = deployment
+        self.application = application
+        self.client = Client(application.settings)
+        self.pause = PAUSE_SECONDS
+        self.role = OWNER
+        self.calls: list[list[Call]] = []  # for each client
+        self.log = deployment.directory / "primary.log"
+        self.log_offset = 0  # where the primary's log of the current version and database begins
+
+    def serve(self, version: str, wrapper: Sequence[str] = ()) -> None:
+        """Replaces the running version, and checks that it answers every request. The wrapper runs the server."""
+        self.close()
+        name = f"server-{version}"
+        server = self.application.control("serve", version, str(self.client.port))
+        command = ["env", f"PGUSER={self.role}", *wrapper, *server]
+        self.deployment.spawn(name, command, self.application.root)
+        self.callback(self.deployment.stop, name)
+        self.log_offset = self.log.stat().st_size
+
+        requests = [[entry] if isinstance(entry, str) else entry for entry in self.application.settings["requests"]]
+        for old, new in self.application.settings.get("moved", {}).get(version, {}).items():
+            requests = [[step.replace(old, new) for step in steps] for steps in requests]
+
+        self.client.wait_for_server(self.deployment, requests[0])
+        failures = [call for call in map(self.client.send, requests) if call.error]
+        if failures:
+            raise SystemExit(f"{self.application.name} {version} fails on its own schema: {failures}")
+
+        stopped = threading.Event()
+        self.calls = [[] for _ in requests]
+        self.callback(self.calls.clear)
+        for steps, calls in zip(requests, self.calls, strict=True):
+            client = threading.Thread(target=self.repeat, args=(steps, calls, stopped))
+            client.start()
+            self.callback(client.join)
+            self.callback(stopped.set)
+
+    def repeat(self, steps: list[str], calls: list[Call], stopped: threading.Event) -> None:
+        pause = self.pause
+        while not stopped.wait(pause * random.uniform(0.5, 1.5)):
+            call = self.client.send(steps)
+            calls.append(call)
+
+            # Slow answers reduce the rate, so that the traffic does not starve the migration.
+            pause = min(self.pause + 4 * call.seconds / len(steps), PAUSE_SECONDS)
 
     def wait_for_calls(self, count: int) -> None:
         """Returns when every client has finished this many further calls."""
