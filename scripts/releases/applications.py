@@ -32,6 +32,7 @@ class Application:
 
     name: str
     traffic: list[str]
+    server: list[str]  # takes a port as its last argument
 
     def __init__(self, state: Path) -> None:
         self.source = SOURCE / self.name
@@ -58,6 +59,7 @@ class Application:
 class Redmine(Application):
     name = "redmine"
     traffic = ["ruby", "bin/rails", "runner", str(SOURCE / "redmine/traffic.rb")]
+    server = ["ruby", "bin/rails", "runner", str(SOURCE / "redmine/server.rb")]
     package = Path("/usr/share/redmine")
 
     def install(self) -> list[list[str]]:
@@ -96,6 +98,7 @@ class Redmine(Application):
 class HyperKitty(Application):
     name = "hyperkitty"
     traffic = [sys.executable, str(SOURCE / "hyperkitty/traffic.py")]
+    server = [sys.executable, str(SOURCE / "hyperkitty/server.py")]
     migrate = [sys.executable, "-m", "django", "migrate", "--settings=settings"]
 
     def install(self) -> list[list[str]]:

@@ -17,6 +17,7 @@ class VersionedApplication(Application):
         self.settings = tomllib.loads((SOURCE / name / "history.toml").read_text())
         self.test_options = self.settings.get("test_options", [])
         self.versions: list[str] = self.settings["versions"]
+        self.server = self.control("serve", self.versions[0])
 
     def control(self, action: str, version: str, *arguments: str) -> list[str]:
         return [str(self.source / "control"), action, str(CACHE / f"{self.name}-{version}"), *arguments]
