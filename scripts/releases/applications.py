@@ -67,7 +67,9 @@ class Redmine(Application):
         shutil.copytree(self.package, self.root, symlinks=True, ignore=system_files)
 
         # Debian's Gemfile selects the driver from the system's configuration, which only root can read.
-        (self.root / "Gemfile.local").write_text("gem 'pg' unless dependencies.any? { |gem| gem.name == 'pg' }\n")
+        (self.root / "Gemfile.local").write_text(
+            "gem 'pg' unless dependencies.any? { |gem| gem.name == 'pg' }\ngem 'webrick', require: false\n"
+        )
         (self.root / "config/additional_environment.rb").write_text(
             "config.secret_key_base = SecureRandom.hex\n"
             "config.log_level = :warn\n"

@@ -22,7 +22,7 @@ from versions import VersionedApplication
 
 PACKAGED = {"hyperkitty": HyperKitty, "redmine": Redmine}
 NEWEST_ROWS = 20
-SERVER = "user=postgres dbname=postgres"
+SERVER = "user=postgres dbname=postgres options=--client_min_messages=warning"
 REPORTS = [
     "SELECT 'message: ' || coalesce(nullif(message, ''), 'none') FROM foreshadow.instances",
     """SELECT kind || ': ' || object || ' ' || detail FROM foreshadow.instance_differences
@@ -96,6 +96,8 @@ class Comparison(Deployment):
         name = self.application.name
         subjects = tomllib.loads((self.application.source / "instances.toml").read_text())
         self.start_primary()
+        for path in self.application.source.glob("instances.sql"):
+            self.query(f"user={OWNER}", path.read_text())
         self.create_databases()
 
         goals = []
