@@ -108,7 +108,11 @@ class Comparison(Deployment):
         plain = self.find_errors("plain", subjects)
         future = self.find_errors("future", subjects)
         new = sum(count for error, count in future.items() if error not in plain)
-        return [*goals, (f"{name}: errors that the plain copy lacks", str(new), "0", new == 0)]
+        goals.append((f"{name}: errors that the plain copy lacks", str(new), "0", new == 0))
+
+        # A request that always fails would test nothing.
+        goals.append((f"{name}: errors on the plain copy", str(plain.total()), "0", not plain))
+        return goals
 
 
 def main() -> int:

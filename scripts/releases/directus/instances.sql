@@ -1,0 +1,2 @@
+-- The requests create content versions.
+UPDATE directus_collections SET versioning = true;
