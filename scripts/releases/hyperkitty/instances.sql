@@ -1,4 +1,4 @@
--- The archive of rows.sql has had no messages for six weeks, so no growth would be forecast. This moves it to the present.
+-- The last message of rows.sql is six weeks old, so no growth would be forecast. This moves all rows to the present.
 SELECT now() - max(date_active) AS lag INTO TEMPORARY archive FROM hyperkitty_thread;
 
 UPDATE hyperkitty_thread SET date_active = date_active + lag FROM archive WHERE lag > '1 day';
