@@ -80,8 +80,8 @@ func (f *uniqueValues) formedValue(v, j, at string) string {
 	case form.Kind == keyform.Token:
 		tail := randomCharacters(seeded, form.Alphabet, form.Tail)
 		for _, span := range form.Kept {
-			tail = fmt.Sprintf("overlay(%s PLACING substr(lpad(right(%s::text, %d), %[3]d, '0'), %[4]d, %[5]d) FROM %[4]d)",
-				tail, v, form.Tail, span.Start, span.Length)
+			tail = quote.Fill("overlay({tail} PLACING substr(lpad(right({donor}::text, {width}), {width}, '0'), {start}, {length}) "+
+				"FROM {start})", quote.Fields{"tail": tail, "donor": v, "width": form.Tail, "start": span.Start, "length": span.Length})
 		}
 		return fmt.Sprintf("(left(%s::text, -%d) || %s)", v, form.Tail, withTicks(form.Clock, tail, ticks))
 	case form.Clock != nil:

@@ -73,44 +73,65 @@ func (g *Generator) linkRevision(ctx context.Context, current, owner *foreignKey
 	return g.pointToOwnChildren(ctx, current, owner)
 }
 
-// pointToOwnChildren corrects the reference current, or clears it if the row has no children.
-func (g *Generator) pointToOwnChildren(ctx context.Context, current, owner *foreignKey) error {
-	t := owner.parent
-	child := current.parent
-	order := child.ageOrder("c")
-	fields := quote.Fields{
-		"table":        t,
-		"sample":       t.SmallSample(),
+// readPointerTargets reports whether the reference current leads to the oldest child in the real rows, or to the newest.
+func (g *Generator) readPointerTargets(ctx context.Context, current, owner *foreignKey) (isOldest, isNewest bool, err error) {
+	order := current.parent.ageOrder("c")
+	err = g.db.Scan(ctx, quote.Fill(sqlFile("pointer_targets"), quote.Fields{
+		"sample":       owner.parent.SmallSample(),
 		"key":          owner.KeyIdent(),
 		"reference":    current.ColumnIdent(),
-		"child":        child,
+		"child":        current.parent,
 		"child_key":    current.KeyIdent(),
 		"owns":         owner.On("t", "c"),
-		"is_new":       t.IsNew("t"),
-		"child_is_new": child.IsNew("c"),
+		"is_new":       owner.parent.IsNew("t"),
+		"child_is_new": current.parent.IsNew("c"),
 		"age_order":    order[0],
 		"oldest_first": strings.Join(order, ", "),
 		"threshold":    inspect.MatchThreshold,
 		"min_rows":     inspect.MinRows / 2,
-	}
-	var isOldest, isNewest bool
-	if err := g.db.Scan(ctx, quote.Fill(sqlFile("pointer_targets"), fields), &isOldest, &isNewest); err != nil {
+	}), &isOldest, &isNewest)
+	return isOldest, isNewest && !isOldest, err
+}
+
+// pointToOwnChildren corrects the reference current, or clears it if the row has no children.
+func (g *Generator) pointToOwnChildren(ctx context.Context, current, owner *foreignKey) error {
+	isOldest, isNewest, err := g.readPointerTargets(ctx, current, owner)
+	if err != nil {
 		return err
 	}
 
-	fields["is_newest"] = isNewest && !isOldest
-	fields["preferred_first"] = strings.Join(order, " DESC NULLS LAST, ") + " DESC"
+	t := owner.parent
+	child := current.parent
+	order := child.ageOrder("c")
+	preferredFirst := strings.Join(order, " DESC NULLS LAST, ") + " DESC"
 	if isOldest {
-		fields["preferred_first"] = fields["oldest_first"]
+		preferredFirst = strings.Join(order, ", ")
 	}
-	if err := g.db.Run(ctx, quote.Fill(sqlFile("link_revision"), fields)); err != nil {
+	err = g.db.Run(ctx, quote.Fill(sqlFile("link_revision"), quote.Fields{
+		"table":           t,
+		"key":             owner.KeyIdent(),
+		"reference":       current.ColumnIdent(),
+		"child":           child,
+		"child_key":       current.KeyIdent(),
+		"owns":            owner.On("t", "c"),
+		"is_new":          t.IsNew("t"),
+		"child_is_new":    child.IsNew("c"),
+		"age_order":       order[0],
+		"preferred_first": preferredFirst,
+		"is_newest":       isNewest,
+	}))
+	if err != nil || t.Column(current.Columns[0]).NotNull {
 		return err
 	}
-	if t.Column(current.Columns[0]).NotNull {
-		return nil
-	}
+
 	return g.db.Run(ctx, quote.Fill(`UPDATE {table} t SET {reference} = NULL WHERE {is_new}
-		AND t.{reference}::text NOT IN ('0', '') AND NOT EXISTS (SELECT FROM {child} c WHERE {owns})`, fields))
+		AND t.{reference}::text NOT IN ('0', '') AND NOT EXISTS (SELECT FROM {child} c WHERE {owns})`, quote.Fields{
+		"table":     t,
+		"reference": current.ColumnIdent(),
+		"is_new":    t.IsNew("t"),
+		"child":     child,
+		"owns":      owner.On("t", "c"),
+	}))
 }
 
 // ageOrder returns expressions that rise from old rows to new ones, the most reliable first. There is at least one.

@@ -46,7 +46,7 @@ func (p keyPlanner) planUniqueMember(ctx context.Context, t *table, k *key) (boo
 
 		value := memberOf("t."+document.Ident(), path)
 		var identifies bool
-		query := fmt.Sprintf("SELECT 2 * count(DISTINCT %s) > count(%[1]s) FROM %s", value, t.SmallSample())
+		query := fmt.Sprintf("SELECT 2 * count(DISTINCT %s) > count(%s) FROM %s", value, value, t.SmallSample())
 		if err := p.db.Scan(ctx, query, &identifies); err != nil {
 			return false, err
 		}

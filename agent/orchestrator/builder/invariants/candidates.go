@@ -20,7 +20,7 @@ func rowRules(t *dataset.Table, secured bool) *group {
 		}
 		if c.Form.Clock != nil && t.HasCreationTime() && c != t.Time {
 			g.rules = append(g.rules, &rule{column: c, text: "contains the time " + t.Time.Name,
-				holds: fmt.Sprintf("%s BETWEEN %s - interval '1 day' AND %[2]s + interval '1 day'", c.At("t"), t.Time.At("t"))})
+				holds: fmt.Sprintf("abs(date_part('epoch', %s) - date_part('epoch', %s)) <= 86400", c.At("t"), t.Time.At("t"))})
 		}
 	}
 
@@ -81,8 +81,9 @@ func referenceRules(t *dataset.Table, f *dataset.ForeignKey, secured bool) *grou
 			if mayRepair(t, c, secured) || mayRedirect(t, c, secured) {
 				r.repair = fmt.Sprintf("p.%s::text::%s", other, c.TypeName)
 			}
-			if t.Reference(c.Name) != nil && mayRedirect(t, reference, secured) {
-				r.repoint = repointing(t, f, other)
+			if t.Reference(c.Name) != nil && mayRedirect(t, reference, secured) && canRepoint(t, f) {
+				r.repoint = f
+				r.shared = other
 			}
 			g.rules = append(g.rules, r)
 		}
@@ -99,19 +100,11 @@ func referenceRules(t *dataset.Table, f *dataset.ForeignKey, secured bool) *grou
 	return g
 }
 
-// repointing returns the fields of repoint.sql, or nil. Within one table, a row can only take the first row of its group,
-// because a later one could form a cycle.
-func repointing(t *dataset.Table, f *dataset.ForeignKey, shared *dataset.Column) quote.Fields {
-	fields := quote.Fields{"reference": f.ColumnIdent(), "key": f.KeyIdent(), "other": shared, "order": "DESC", "is_allowed": true}
-	if f.Parent != t {
-		return fields
-	}
-	if key := f.Referenced(f.Columns[0]); !key.IsInteger() && key.Form.Clock == nil {
-		return nil
-	}
-	fields["order"] = "ASC"
-	fields["is_allowed"] = "fitting.key < t." + f.KeyIdent()
-	return fields
+// canRepoint reports whether a row can be given another parent without forming a cycle. Within one table, that needs keys
+// that rise with time.
+func canRepoint(t *dataset.Table, f *dataset.ForeignKey) bool {
+	key := f.Referenced(f.Columns[0])
+	return f.Parent != t || key.IsInteger() || key.Form.Clock != nil
 }
 
 // comparable returns SQL for a column's value in a type that has an equality operator.

@@ -6,7 +6,6 @@ import (
 	"context"
 	"embed"
 	"fmt"
-	"maps"
 	"strings"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
@@ -28,9 +27,12 @@ type rule struct {
 	varies bool   // the rule counts only if the column has several values
 	isAged bool   // existing rows can break the rule too
 
-	repair     string       // SQL for a value that satisfies the rule, or ""
-	repoint    quote.Fields // if set, the row can refer to another row p instead; see repoint.sql
-	repairsAll bool         // the repair may change existing rows
+	repair     string // SQL for a value that satisfies the rule, or ""
+	repairsAll bool   // the repair may change existing rows
+
+	// If repoint is set, the row can instead refer to another row p, whose column shared has the right value.
+	repoint *dataset.ForeignKey
+	shared  *dataset.Column
 
 	evidence int64 // the number of real rows that obey it
 }
@@ -124,7 +126,7 @@ func (g *group) keepObeyed(ctx context.Context, db *dataset.Session) error {
 	evidence := quote.List(g.rules, func(r *rule) string {
 		isRule := "bool_and(" + r.holds + ")"
 		if r.varies {
-			isRule += fmt.Sprintf(` AND min(t.%s::text COLLATE "C") < max(t.%[1]s::text COLLATE "C")`, r.column)
+			isRule += fmt.Sprintf(` AND min(t.%s::text COLLATE "C") < max(t.%s::text COLLATE "C")`, r.column, r.column)
 		}
 		return fmt.Sprintf("CASE WHEN %s THEN count(%s) ELSE 0 END", isRule, r.holds)
 	})
@@ -237,8 +239,8 @@ const chanceViolations = 5
 func (g *group) findBroken(ctx context.Context, db *dataset.Session) error {
 	var counts []string
 	for _, r := range g.rules {
-		counts = append(counts, fmt.Sprintf("count(*) FILTER (WHERE %s AND NOT (%s)), count(%[2]s) FILTER (WHERE %[1]s)",
-			g.mayBreak(r), r.holds))
+		counts = append(counts, fmt.Sprintf("count(*) FILTER (WHERE %s AND NOT (%s)), count(%s) FILTER (WHERE %s)",
+			g.mayBreak(r), r.holds, r.holds, g.mayBreak(r)))
 	}
 	var found []int64
 	if err := db.Scanf(ctx, &found, "SELECT ARRAY[%s] FROM %s", strings.Join(counts, ", "), g.sample()); err != nil {
@@ -270,20 +272,33 @@ func (g *group) mayBreak(r *rule) string {
 // repairs returns the statements that repair a rule, the preferred one first.
 func (g *group) repairs(r *rule) (statements []string) {
 	isBroken := fmt.Sprintf("(%t OR %s) AND NOT (%s)", r.repairsAll, g.table.IsNew("t"), r.holds)
-	fields := quote.Fields{"table": g.table, "related": g.related, "on": g.on, "column": r.column, "value": r.repair,
-		"is_broken": isBroken}
-	if r.repoint != nil {
-		maps.Copy(fields, r.repoint)
-		statements = append(statements, quote.Fill(sqlFile("repoint"), fields))
+	if f := r.repoint; f != nil {
+		order := "DESC"
+		isAllowed := "true"
+		if g.related == g.table { // only the first row of a group cannot form a cycle
+			order = "ASC"
+			isAllowed = "fitting.key < t." + f.KeyIdent()
+		}
+		statements = append(statements, quote.Fill(sqlFile("repoint"), quote.Fields{
+			"table":      g.table,
+			"reference":  f.ColumnIdent(),
+			"related":    g.related,
+			"key":        f.KeyIdent(),
+			"on":         g.on,
+			"column":     r.column,
+			"other":      r.shared,
+			"order":      order,
+			"is_allowed": isAllowed,
+			"is_broken":  isBroken,
+		}))
+	}
+	if r.repair == "" {
+		return statements
 	}
 
-	switch {
-	case r.repair == "":
-	case g.related == nil:
-		statements = append(statements, quote.Fill("UPDATE {table} t SET {column} = {value} WHERE {is_broken}", fields))
-	default:
-		statements = append(statements,
-			quote.Fill("UPDATE {table} t SET {column} = {value} FROM {related} p WHERE {on} AND {is_broken}", fields))
+	update := fmt.Sprintf("UPDATE %s t SET %s = %s", g.table, r.column, r.repair)
+	if g.related == nil {
+		return append(statements, update+" WHERE "+isBroken)
 	}
-	return statements
+	return append(statements, fmt.Sprintf("%s FROM %s p WHERE %s AND %s", update, g.related, g.on, isBroken))
 }

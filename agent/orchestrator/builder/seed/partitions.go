@@ -174,7 +174,7 @@ func (r *retention) drop(ctx context.Context) error {
 				return fmt.Errorf("count the rows of %s: %w", p.Label, err)
 			}
 
-			err := r.db.Runf(ctx, "ALTER TABLE %s DETACH PARTITION %s; DROP TABLE %[2]s", parent, p.Name)
+			err := r.db.Runf(ctx, "ALTER TABLE %s DETACH PARTITION %s; DROP TABLE %s", parent, p.Name, p.Name)
 			if dataset.ServerError(err) != nil {
 				r.db.Notef(t, "the expired partition %s was kept: %s", p.Label, dataset.Reason(err))
 				continue
