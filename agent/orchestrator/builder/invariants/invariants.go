@@ -34,7 +34,8 @@ type rule struct {
 	repoint *dataset.ForeignKey
 	shared  *dataset.Column
 
-	evidence int64 // the number of real rows that obey it
+	evidence     int64 // the number of real rows that obey it
+	repairedRows int64 // the violations before the last repair
 }
 
 // group holds the rules that one query examines.
@@ -216,6 +217,11 @@ func (g *group) checkAndRepair(ctx context.Context, db *dataset.Session) (repair
 		return false, err
 	}
 	for _, v := range g.broken {
+		if v.repairedRows > 0 && v.rows >= v.repairedRows { // the repair has failed, or another one undoes it
+			continue
+		}
+		v.repairedRows = v.rows
+
 		for _, statement := range g.repairs(v.rule) {
 			tag, err := db.Exec(ctx, statement)
 			if err != nil && !dataset.CausedByRow(err) { // a constraint may forbid the new values
