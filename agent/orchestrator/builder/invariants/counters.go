@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
 	"foreshadow/agent/orchestrator/builder/fidelity"
@@ -229,7 +230,7 @@ func advancedColumns(sh *dataset.Schema) string {
 			}
 		}
 	}
-	return quote.List(rows, func(row string) string { return row })
+	return strings.Join(rows, ", ")
 }
 
 func advanceTableCounter(ctx context.Context, db *dataset.Session, t *dataset.Table, c *dataset.Column, advanced string) error {

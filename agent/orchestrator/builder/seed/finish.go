@@ -235,6 +235,6 @@ func reportDifferences(r *fidelity.Report, t *dataset.Table, rows int64) {
 		r.Differ(difference.Partial(difference.NotGrown, t.Label(), rows, t.Target))
 	case !t.Grown && !t.Moved && rows == t.SourceRows && rows > lookupRows:
 		r.Differ(difference.Difference{Kind: difference.NotGrown, Table: t.Label(), Rows: rows,
-			Detail: "has no new rows, because no growth was forecast; it has had no recent rows, or has no creation time"})
+			Detail: "has no new rows, because no growth was forecast, as for a table without recent rows or creation times"})
 	}
 }
