@@ -152,6 +152,7 @@ func (a *Agent) runPolicies(ctx context.Context) error {
 func (a *Agent) openInstances() (err error) {
 	s := a.settings
 	limit, _ := config.ParseSize(s.Server.Memory) // 0 for auto, which leaves the choice to the orchestrator
+	minFree, _ := config.ParseSize(s.Shadow.MinFree)
 	cluster := sync.OnceValues(func() (*kubernetes.Cluster, error) { return openKubernetes(s, a.dir("instances"), a.log) })
 	in := inputs.New(inputs.Options{Settings: s, Databases: a.databases, Log: a.log})
 	a.instances, err = orchestrator.New(orchestrator.Options{
@@ -170,7 +171,7 @@ func (a *Agent) openInstances() (err error) {
 		},
 		TTL: s.Instances.TTL, MaxSize: s.Instances.SizeLimit(), Nice: s.Instances.Nice, Log: a.log,
 		Backend: s.Instances.Backend, Kubernetes: cluster, Memory: min(limit/4, 2<<30),
-		LocalMemory: config.LocalInstanceMemory(),
+		LocalMemory: config.LocalInstanceMemory(), MinFree: minFree,
 		KeepOrphans: func() bool { return s.Source.Paused || a.databases.MayBeCopy() },
 	})
 	if err != nil {

@@ -36,12 +36,17 @@ func BenchmarkBuildInstance(b *testing.B) {
 	}
 }
 
-func measureBuild(b *testing.B, rows int) {
+func startHelpdesk(b *testing.B, rows int) *pgtest.Server {
 	pg := pgtest.Start(b, "shared_buffers=128MB", "max_wal_size=1GB")
 	pg.CreateDatabase(b, "shop")
 	load := pg.Command(b.Context(), "psql", "-qX", "-v", "ON_ERROR_STOP=1", "-v", fmt.Sprint("rows=", rows), "-f", "-", "shop")
 	load.Stdin = strings.NewReader(helpdeskSQL)
 	runForCPUSeconds(b, load)
+	return pg
+}
+
+func measureBuild(b *testing.B, rows int) {
+	pg := startHelpdesk(b, rows)
 	referenceTime, referenceCPU := measureParallelRestore(b, pg)
 
 	d := startDev(b, "", "--source", pg.DSN("postgres", "shop"), "--log-level", "debug")

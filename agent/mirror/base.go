@@ -31,7 +31,7 @@ func cloneDataDir(from postgres.Options, to string) error {
 	if err := os.RemoveAll(unfinished); err != nil {
 		return err
 	}
-	if err := server.Clone(unfinished); err != nil {
+	if err := server.Clone(context.Background(), &postgres.Copy{Dir: unfinished}); err != nil {
 		return err
 	}
 	return os.Rename(unfinished, to)

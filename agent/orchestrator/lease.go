@@ -8,7 +8,6 @@ import (
 	"foreshadow/agent/orchestrator/builder"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/plan"
-	"foreshadow/agent/orchestrator/servers"
 	"foreshadow/sql/history"
 )
 
@@ -35,11 +34,7 @@ func (o *Orchestrator) LeaseRebuilt(ctx context.Context, name string, entered fu
 			return err
 		}
 
-		disk, err := made.Host.Disk(ctx)
-		if err != nil {
-			return err
-		}
-		if err := servers.RequireRoom(disk, c.StorageCapacity.Estimate, name); err != nil {
+		if err := o.Servers.RequireRoom(ctx, made.Host, name, plan.RoomForCopy(c.StorageCapacity.Estimate)); err != nil {
 			return err
 		}
 

@@ -40,6 +40,7 @@ type Options struct {
 	KeepOrphans    func() bool   // reports that unknown pods may be those of the agent that this one was copied from
 	TTL            time.Duration // default 7 days
 	MaxSize        int64         // upper limit of max_size; 0 leaves it to the disk
+	MinFree        int64         // free disk space that capture needs
 	Memory         int64         // limit per instance; default is the lesser of 2 GB and a quarter of the agent's memory
 	LocalMemory    int64         // total memory of the local instances; 0 means no limit
 	CPU            int
@@ -104,15 +105,17 @@ func (o *Orchestrator) openParts(opts Options) (err error) {
 	o.Operations = &registry.Operations{Now: opts.Now, Log: opts.Log}
 
 	auxiliary := backend.NewAuxiliary()
+	spares := &servers.Spares{Registry: o.Registry, Auxiliary: auxiliary, AgentHost: o.agentHost, MinFree: opts.MinFree,
+		Now: opts.Now, Log: opts.Log}
 	backends := backend.Set{
 		Default: opts.Backend,
 		Local: &backend.Local{Host: o.agentHost, CPU: opts.CPU, Memory: opts.Memory, TotalMemory: opts.LocalMemory,
-			ClockLibrary: opts.ClockLibrary, Instances: o.Registry.Plans},
+			ClockLibrary: opts.ClockLibrary, Instances: o.Registry.Plans, SpareBytes: spares.LocalBytes},
 		Kubernetes: &backend.Kubernetes{Cluster: opts.Kubernetes, Schema: opts.Schema, Auxiliary: auxiliary,
 			CPU: opts.CPU, Memory: opts.Memory, Log: opts.Log},
 	}
 	o.Servers = &servers.Servers{Registry: o.Registry, Operations: o.Operations, Backends: backends,
-		Builder: &o.builder, Auxiliary: auxiliary, AgentHost: o.agentHost, Nice: opts.Nice, Log: opts.Log}
+		Builder: &o.builder, Auxiliary: auxiliary, Spares: spares, AgentHost: o.agentHost, Nice: opts.Nice, Log: opts.Log}
 	o.QueryPlans = &queryplans.Examiner{Servers: o.Servers, Sources: opts.Source, Schema: opts.Schema, Now: opts.Now}
 
 	o.Planner = &plan.Planner{Sources: opts.Source, Schema: opts.Schema, Masking: opts.Masking,
@@ -173,5 +176,6 @@ func (o *Orchestrator) Close() error {
 
 	o.close()
 	o.Registry.Close()
+	o.Servers.Spares.Close()
 	return o.agentHost.StopAll(ctx)
 }

@@ -88,6 +88,14 @@ func (a *account) chown(root string) error {
 	})
 }
 
+// chownFile is like chown for a single file or directory.
+func (a *account) chownFile(path string) error {
+	if !a.otherUser {
+		return nil
+	}
+	return os.Lchown(path, a.uid, a.gid)
+}
+
 // checkAccess returns an error if the account cannot enter dir or one of its ancestors.
 func (a *account) checkAccess(dir string) error {
 	if !a.otherUser {

@@ -1,157 +1,248 @@
 package postgres
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 )
 
+// Copy is the target of Clone and CloneFiles. Its directory may have any contents, but no process may use them.
+// Files that differ are compared block by block, and after a failure the directory is removed.
+//
+// A Copy remembers which files it has made equal, and skips them while neither side changes. It does so only in memory,
+// so a new Copy compares all files.
+type Copy struct {
+	Dir string // may be changed when the directory is renamed
+
+	began    time.Time           // by the file system's clock; zero unless Begin was called
+	previous map[string]filePair // the value of equal before Begin
+
+	mu    sync.Mutex
+	equal map[string]filePair // by relative path
+}
+
+// filePair identifies an original and a copy that had the same contents.
+type filePair struct{ original, copied fileVersion }
+
+// fileVersion changes with each write to a file, except in the clock tick of the previous write.
+type fileVersion struct {
+	inode             uint64
+	size              int64
+	modified, changed unix.Timespec
+}
+
+func versionOf(st *unix.Stat_t) fileVersion { return fileVersion{st.Ino, st.Size, st.Mtim, st.Ctim} }
+
+// Begin starts a copy whose files will be remembered. Originals that change from this clock tick on are not, because
+// another write could leave their times as they are. If the original is running, a checkpoint must follow, which waits
+// for the writes that have set a file's times but not yet its contents.
+func (c *Copy) Begin() error {
+	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
+		return err
+	}
+	var st unix.Stat_t
+	if err := errors.Join(os.Chmod(c.Dir, 0o700), unix.Stat(c.Dir, &st)); err != nil { // chmod sets the time
+		return err
+	}
+
+	c.began = time.Unix(st.Ctim.Unix())
+	c.previous = c.equal
+	c.equal = map[string]filePair{}
+	return nil
+}
+
 // Clone copies the data directory of a stopped server. Use Open on the copy.
-func (s *Server) Clone(dir string) error {
+func (s *Server) Clone(ctx context.Context, to *Copy) error {
 	if s.Running() {
 		return fmt.Errorf("copy data directory %q: its server is running", s.opts.Dir)
 	}
-	return s.copyFiles(dir, everything)
+	return (&treeCopy{from: s.opts.Dir, to: to, owner: s.account}).run(ctx, ".")
 }
 
-func everything(string) bool { return true }
-
-// CloneFiles copies the data directory of a running server, except for its WAL. Call it between pg_backup_start and
-// pg_backup_stop, then complete the copy with CloneWAL.
-func (s *Server) CloneFiles(dir string) error {
-	return s.copyFiles(dir, func(path string) bool {
-		return path != "postmaster.pid" && path != "postmaster.opts" && !strings.HasPrefix(path, "pg_wal/")
-	})
+// CloneFiles copies the data directory of a running server, except for its WAL. The copy can be started if CloneFiles is
+// called between pg_backup_start and pg_backup_stop, and CloneWAL afterward.
+func (s *Server) CloneFiles(ctx context.Context, to *Copy) error {
+	return (&treeCopy{from: s.opts.Dir, to: to, owner: s.account, online: true}).run(ctx, ".")
 }
 
 // CloneWAL adds the WAL and the backup label from pg_backup_stop to a copy.
-func (s *Server) CloneWAL(dir, label string) error {
-	if err := os.WriteFile(filepath.Join(dir, "backup_label"), []byte(label), 0o600); err != nil {
+func (s *Server) CloneWAL(ctx context.Context, to *Copy, label string) error {
+	if err := s.account.writeFile(filepath.Join(to.Dir, "backup_label"), []byte(label)); err != nil {
 		return err
 	}
-	return s.copyFiles(dir, func(path string) bool { return path == "pg_wal" || strings.HasPrefix(path, "pg_wal/") })
+	return (&treeCopy{from: s.opts.Dir, to: to, owner: s.account}).run(ctx, "pg_wal")
+}
+
+// copyTree copies a directory, and leaves the copy to the agent's own OS user.
+func copyTree(ctx context.Context, from, to string) error {
+	return (&treeCopy{from: from, to: &Copy{Dir: to}, owner: &account{}}).run(ctx, ".")
 }
 
 // copiers is the number of files copied concurrently.
 const copiers = 2
 
-func (s *Server) copyFiles(dir string, wanted func(path string) bool) error {
-	if err := copyTree(s.opts.Dir, dir, wanted); err != nil {
-		return fmt.Errorf("copy data directory %q: %w", s.opts.Dir, err)
-	}
-	return s.account.chown(dir)
+// treeCopy is one pass over a directory tree. It ignores files that vanish.
+type treeCopy struct {
+	from   string
+	to     *Copy
+	owner  *account
+	online bool // leaves pg_wal as it is, and omits the files that recovery would discard
+	files  errgroup.Group
 }
 
-// copyTree copies the selected files below from, and removes the copy on failure. It ignores files that vanish.
-func copyTree(from, to string, wanted func(path string) bool) error {
-	root := os.DirFS(from)
-	var copies errgroup.Group
-	copies.SetLimit(copiers)
-	err := fs.WalkDir(root, ".", func(path string, d fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrNotExist) || err == nil && path != "." && !wanted(path) {
-			return nil
+func (t *treeCopy) run(ctx context.Context, dir string) error {
+	t.files.SetLimit(copiers)
+	_, err := os.Stat(t.from)
+	if err == nil {
+		err = t.copyDir(ctx, dir)
+	}
+	if err = errors.Join(err, t.files.Wait()); err != nil {
+		_ = os.RemoveAll(t.to.Dir)
+		return fmt.Errorf("copy data directory %q: %w", t.from, err)
+	}
+	return nil
+}
+
+func (t *treeCopy) copyDir(ctx context.Context, dir string) error {
+	target := filepath.Join(t.to.Dir, dir)
+	if err := errors.Join(os.MkdirAll(target, 0o700), t.owner.chownFile(target)); err != nil {
+		return err
+	}
+	if t.online && dir == "pg_wal" {
+		return nil
+	}
+
+	wanted, err := t.list(dir)
+	if err != nil {
+		return err
+	}
+	existing, err := removeOthers(target, wanted)
+	if err != nil {
+		return err
+	}
+
+	for _, entry := range wanted {
+		path := filepath.Join(dir, entry.Name())
+		if entry.IsDir() {
+			err = t.copyDir(ctx, path)
+		} else {
+			t.files.Go(func() error { return t.copyFile(ctx, path, existing[entry.Name()]) })
+			err = ctx.Err()
 		}
 		if err != nil {
 			return err
 		}
-		copied := filepath.Join(to, path)
-		switch {
-		case d.IsDir():
-			return os.MkdirAll(copied, 0o700)
-		case !d.Type().IsRegular():
-			return nil // sockets
+	}
+	return nil
+}
+
+// list returns the entries of an original directory that the copy must have, sorted by name.
+func (t *treeCopy) list(dir string) ([]fs.DirEntry, error) {
+	entries, err := os.ReadDir(filepath.Join(t.from, dir))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+
+	unlogged := map[string]bool{}
+	for _, entry := range entries {
+		if node, isInitFork := strings.CutSuffix(entry.Name(), "_init"); isInitFork {
+			unlogged[node] = true
 		}
-		copies.Go(func() error { return copyFile(filepath.Join(from, path), copied) })
+	}
+	return slices.DeleteFunc(entries, func(entry fs.DirEntry) bool {
+		name := entry.Name()
+		fork, _, _ := strings.Cut(name, ".")
+		node := strings.TrimSuffix(strings.TrimSuffix(fork, "_fsm"), "_vm")
+		isDiscarded := unlogged[node] || name == "postmaster.pid" || name == "postmaster.opts"
+		isSpecial := !entry.IsDir() && !entry.Type().IsRegular()
+		return isSpecial || t.online && isDiscarded
+	}), nil
+}
+
+// removeOthers removes the entries of a directory that lack a wanted name and type, and returns the remaining names.
+func removeOthers(dir string, wanted []fs.DirEntry) (remaining map[string]bool, err error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+
+	remaining = map[string]bool{}
+	for _, entry := range entries {
+		i, found := slices.BinarySearchFunc(wanted, entry.Name(), func(e fs.DirEntry, name string) int {
+			return strings.Compare(e.Name(), name)
+		})
+		if found && wanted[i].Type() == entry.Type() {
+			remaining[entry.Name()] = true
+		} else if err := os.RemoveAll(filepath.Join(dir, entry.Name())); err != nil {
+			return nil, err
+		}
+	}
+	return remaining, nil
+}
+
+func (t *treeCopy) copyFile(ctx context.Context, path string, exists bool) (err error) {
+	from, to := filepath.Join(t.from, path), filepath.Join(t.to.Dir, path)
+	var original, copied unix.Stat_t
+	if err := unix.Lstat(from, &original); errors.Is(err, fs.ErrNotExist) {
+		return os.RemoveAll(to)
+	} else if err != nil {
+		return &fs.PathError{Op: "stat", Path: from, Err: err}
+	}
+
+	// Writing to a file with several links would change another file too.
+	isReusable := exists && unix.Lstat(to, &copied) == nil && copied.Nlink == 1 && copied.Mode&0o7777 == 0o600
+	switch pair := (filePair{versionOf(&original), versionOf(&copied)}); {
+	case isReusable && t.to.previous[path] == pair:
+		t.to.remember(path, pair)
 		return nil
-	})
-
-	if err = errors.Join(err, copies.Wait()); err != nil {
-		_ = os.RemoveAll(to)
+	case isReusable:
+		err = patchFile(ctx, from, to, original.Size)
+	case exists:
+		err = errors.Join(os.Remove(to), copyFile(from, to))
+	default:
+		err = copyFile(from, to)
 	}
-	return err
-}
-
-// copyFile copies a file and preserves its holes; sampled instances have many. Linux shares the blocks of both files if
-// the file system supports it.
-func copyFile(from, to string) error {
-	if done, err := copySmall(from, to); done || err != nil {
+	if err != nil {
 		return err
 	}
-	in, err := os.Open(from)
-	if errors.Is(err, fs.ErrNotExist) {
+
+	if err := t.finishFile(path, &original); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// finishFile sets the owner of a copied file, and remembers it if its original has not changed since Begin.
+func (t *treeCopy) finishFile(path string, original *unix.Stat_t) error {
+	to := filepath.Join(t.to.Dir, path)
+	if err := t.owner.chownFile(to); err != nil {
+		return err
+	}
+	if !time.Unix(original.Ctim.Unix()).Before(t.to.began) {
 		return nil
 	}
-	if err != nil {
+
+	// With the original's earlier time, even a write in the current clock tick changes the copy's version.
+	var copied unix.Stat_t
+	if err := errors.Join(os.Chtimes(to, time.Time{}, time.Unix(original.Mtim.Unix())), unix.Lstat(to, &copied)); err != nil {
 		return err
 	}
-	defer in.Close()
-	out, err := os.OpenFile(to, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	return errors.Join(copyData(out, in), out.Close())
+	t.to.remember(path, filePair{versionOf(original), versionOf(&copied)})
+	return nil
 }
 
-// copySmall copies a file that fits into one buffer, filling its holes; done is false for larger files. A schema of
-// 10,000 tables has 40,000 small files, and os.File would make three times as many system calls.
-func copySmall(from, to string) (done bool, err error) {
-	in, err := unix.Open(from, unix.O_RDONLY|unix.O_CLOEXEC, 0)
-	if errors.Is(err, fs.ErrNotExist) {
-		return true, nil
-	}
-	if err != nil {
-		return false, &fs.PathError{Op: "open", Path: from, Err: err}
-	}
-	defer func() { _ = unix.Close(in) }()
-
-	var buf [16 << 10]byte
-	n, err := unix.Read(in, buf[:])
-	if err != nil || n == len(buf) {
-		return false, err
-	}
-
-	out, err := unix.Open(to, unix.O_CREAT|unix.O_WRONLY|unix.O_TRUNC|unix.O_CLOEXEC, 0o600)
-	if err != nil {
-		return false, &fs.PathError{Op: "create", Path: to, Err: err}
-	}
-	if n > 0 {
-		var written int
-		if written, err = unix.Write(out, buf[:n]); err == nil && written < n {
-			err = &fs.PathError{Op: "write", Path: to, Err: io.ErrShortWrite} // the disk is full
-		}
-	}
-	return true, errors.Join(err, unix.Close(out))
-}
-
-// copyData copies each data extent of a file. A file system without holes reports one extent.
-func copyData(out, in *os.File) error {
-	for end := int64(0); ; {
-		start, err := in.Seek(end, unix.SEEK_DATA)
-		if errors.Is(err, unix.ENXIO) { // no data follows
-			size, err := in.Seek(0, io.SeekEnd)
-			return errors.Join(err, out.Truncate(size))
-		}
-		if err == nil {
-			end, err = in.Seek(start, unix.SEEK_HOLE)
-		}
-		if err == nil {
-			_, err = in.Seek(start, io.SeekStart)
-		}
-		if err == nil {
-			_, err = out.Seek(start, io.SeekStart)
-		}
-		if err == nil {
-			_, err = io.CopyN(out, in, end-start)
-		}
-		if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, unix.ENXIO) { // a running server may truncate the file
-			return err
-		}
-	}
+func (c *Copy) remember(path string, pair filePair) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.equal[path] = pair
 }

@@ -20,7 +20,7 @@ func (s *Server) copyTemplate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := copyTree(template, s.opts.Dir, everything); err != nil {
+	if err := copyTree(ctx, template, s.opts.Dir); err != nil {
 		return fmt.Errorf("copy template: %w", err)
 	}
 	if err := os.Chmod(s.opts.Dir, 0o700); err != nil {
@@ -62,7 +62,7 @@ func (s *Server) template(ctx context.Context) (string, error) {
 	}
 	defer os.RemoveAll(staged)
 
-	if err := copyTree(made, filepath.Join(staged, "data"), everything); err != nil {
+	if err := copyTree(ctx, made, filepath.Join(staged, "data")); err != nil {
 		return "", fmt.Errorf("cache template: %w", err)
 	}
 	if err := sparsifyWAL(filepath.Join(staged, "data", "pg_wal")); err != nil {

@@ -118,6 +118,7 @@ func (s *Service) Execute(ctx context.Context, r state.Request) (receipt string,
 	}
 
 	progress("purging the private servers")
+	s.Instances.Servers.Spares.RemoveOfSource(d.Name)
 	purged, err := s.Mirror.Purge(ctx, d.Name)
 	if err != nil {
 		return "", incomplete(err)

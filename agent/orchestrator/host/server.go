@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"sync"
 	"time"
@@ -34,14 +33,6 @@ func (s *Server) Sibling(id string) *Server { return NewServer(s.Host, id, s.Spe
 
 // Start starts the server with its Spec, unless it is running.
 func (s *Server) Start(ctx context.Context) error { return s.Control.Start(ctx, s.Spec) }
-
-// StartCopyOf creates the server as a copy of a sibling, and starts it. After a failure, call Remove.
-func (s *Server) StartCopyOf(ctx context.Context, original *Server) error {
-	if err := s.CopyFrom(ctx, original.ID); err != nil {
-		return fmt.Errorf("copy instance server: %w", err)
-	}
-	return s.Start(ctx)
-}
 
 // Running reports whether the host answers and the server runs.
 func (s *Server) Running(ctx context.Context) bool {

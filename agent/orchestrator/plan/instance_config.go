@@ -166,6 +166,12 @@ func (c *InstanceConfig) NewServerID() string {
 	return c.HostName() + "." + strings.ToLower(rand.Text()[:8])
 }
 
+// HostNameOf returns the HostName with which a server's name begins.
+func HostNameOf(serverID string) string {
+	name, _, _ := strings.Cut(serverID, ".")
+	return name
+}
+
 // Approvers returns the rights of approvers in the instance.
 func (c *InstanceConfig) Approvers() inside.Approvers {
 	return inside.Approvers{Read: c.NetworkConfiguration.ApproversRead, Own: c.NetworkConfiguration.ApproversOwn}

@@ -52,12 +52,14 @@ func (s *Servers) CheckRoomForReset(ctx context.Context, i *registry.Entry) erro
 	if err != nil {
 		return err
 	}
-	return requireRoomForCopy(ctx, server.Sibling(i.Config.BaselineID()), i.Config.Name)
+	return s.requireRoomForCopy(ctx, server.Sibling(i.Config.BaselineID()), i.Config.Name, 0)
 }
 
-// FreeSpace removes the orphans in an instance's pod, and its baseline if that no longer fits.
+// FreeSpace removes the orphans in an instance's pod, and its spare copy and baseline if they no longer fit.
 func (s *Servers) FreeSpace(ctx context.Context, i *registry.Entry) error {
 	r := i.Record()
+	s.Spares.removeUnwanted(r.Config.Name)
+
 	h := s.AgentHost
 	if !s.backend(i.Config).Traits().SharesDisk {
 		running := i.CurrentServer()

@@ -16,7 +16,8 @@ import (
 
 const watchEvery = 250 * time.Millisecond
 
-func requireRoomForCopy(ctx context.Context, original *host.Server, name string) error {
+// requireRoomForCopy is RequireRoom for a copy that reuses some bytes of another server.
+func (s *Servers) requireRoomForCopy(ctx context.Context, original *host.Server, name string, reused int64) error {
 	disk, err := original.Host.Disk(ctx)
 	if err != nil || disk.Reflinks { // only changed blocks need space, and the disk guard watches those
 		return err
@@ -25,12 +26,18 @@ func requireRoomForCopy(ctx context.Context, original *host.Server, name string)
 	if err != nil {
 		return err
 	}
-	return RequireRoom(disk, size, name)
+	return s.RequireRoom(ctx, original.Host, name, plan.RoomForCopy(size)-reused)
 }
 
-// RequireRoom returns an error unless a disk has room for a copy of an instance.
-func RequireRoom(disk host.Disk, size int64, name string) error {
-	if need := plan.RoomForCopy(size); need > disk.Available() {
+// RequireRoom returns an error unless the host of an instance has the disk space that a copy needs.
+func (s *Servers) RequireRoom(ctx context.Context, h host.Host, name string, need int64) error {
+	s.Spares.makeRoom(ctx, h, name, need)
+	disk, err := h.Disk(ctx)
+	if err != nil {
+		return err
+	}
+
+	if need > disk.Available() {
 		return sqlerr.New(sqlerr.DiskFull, "not enough disk space for a copy of predictive instance %q", name).
 			WithDetail("The copy needs about %s, and %s is available.", units.Size(need), units.Size(disk.Available())).
 			WithHint("Free %s on the instance's disk, or use an instance with fidelity = sample and a smaller share.",
@@ -39,9 +46,15 @@ func RequireRoom(disk host.Disk, size int64, name string) error {
 	return nil
 }
 
+// checkDisk returns an error if the host of an instance is low on disk space, even without its spare copies.
+func (s *Servers) checkDisk(ctx context.Context, h host.Host, name string) error {
+	s.Spares.makeRoom(ctx, h, name, 0)
+	return backend.RequireDiskSpace(ctx, h, 0)
+}
+
 // WithDiskGuard runs do and cancels its context when disk space runs low.
 func (s *Servers) WithDiskGuard(ctx context.Context, do func(context.Context) error) error {
-	return pace.Watch(ctx, watchEvery, func() error { return backend.RequireDiskSpace(ctx, s.AgentHost, 0) }, do)
+	return pace.Watch(ctx, watchEvery, func() error { return s.checkDisk(ctx, s.AgentHost, "") }, do)
 }
 
 // WithHostDiskGuard is like WithDiskGuard for the disk of an instance's host. If the instance is replaced meanwhile, do
@@ -69,7 +82,7 @@ func (s *Servers) WithHostDiskGuard(ctx context.Context, name string, do func(co
 	if err != nil {
 		return err
 	}
-	err = pace.Watch(ctx, watchEvery, func() error { return backend.RequireDiskSpace(ctx, instance.Host, 0) }, do)
+	err = pace.Watch(ctx, watchEvery, func() error { return s.checkDisk(ctx, instance.Host, name) }, do)
 
 	// Statements that failed because the pod ended must not become a verdict.
 	after, hostErr := instance.Host.StartedAt(ctx)
@@ -86,7 +99,7 @@ func (s *Servers) WithHostDiskGuard(ctx context.Context, name string, do func(co
 // available. All other writers are guarded by pace.Watch.
 func (s *Servers) GuardDisk(ctx context.Context) {
 	for range pace.Ticks(ctx, watchEvery) {
-		if sqlerr.Code(backend.RequireDiskSpace(ctx, s.AgentHost, 0)) != sqlerr.DiskFull {
+		if sqlerr.Code(s.checkDisk(ctx, s.AgentHost, "")) != sqlerr.DiskFull {
 			continue
 		}
 		var stopping sync.WaitGroup

@@ -2,10 +2,13 @@ package servers
 
 import (
 	"context"
-	"time"
+	"errors"
+	"fmt"
+	"sync"
 
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/orchestrator/registry"
 )
 
@@ -49,20 +52,57 @@ func (s *Servers) Use(ctx context.Context, name string) (*host.Lease, error) {
 	return l, nil
 }
 
-// Copy copies a ready instance to a separate server on its host, which Release removes. Run Copy and all work on the copy
-// under WithHostDiskGuard. The same applies to Restore and LeaseAuxiliary.
+// Copy copies a ready instance to a separate server on its host, which Release removes or keeps as the spare copy. Run Copy
+// and all work on the copy under WithHostDiskGuard. The same applies to Restore and LeaseAuxiliary.
 func (s *Servers) Copy(ctx context.Context, name string) (*host.Lease, error) {
-	return s.LeaseAuxiliary(ctx, name, "copy", func(original, made *host.Lease) error {
+	copied, err := s.LeaseAuxiliary(ctx, name, "copy", func(original, made *host.Lease) error {
 		if err := original.RequireRows(); err != nil {
 			return err
 		}
-		if err := requireRoomForCopy(ctx, original.Server, name); err != nil {
+		if err := s.copyFiles(ctx, name, original.Server, made.Server); err != nil {
 			return err
 		}
 		made.Spec = original.Spec
 		made.Details = original.Details
-		return made.StartCopyOf(ctx, original.Server)
+		return made.Start(ctx)
 	})
+	if err != nil {
+		return nil, err
+	}
+
+	remove := copied.Release
+	copied.Release = sync.OnceFunc(func() {
+		if !s.Spares.keep(ctx, name, copied.Server) {
+			remove()
+		}
+	})
+	return copied, nil
+}
+
+// copyFiles creates a stopped copy of a server, from its instance's spare copy if possible.
+func (s *Servers) copyFiles(ctx context.Context, name string, original, made *host.Server) error {
+	if spare := s.Spares.take(ctx, original.ID); spare != nil {
+		err := s.requireRoomForCopy(ctx, original, name, spare.bytes)
+		if err == nil {
+			err = made.CopyOver(ctx, original.ID, spare.ID)
+		}
+		if err == nil {
+			return nil
+		}
+
+		s.Log.Info("could not use the spare copy of an instance", "instance", name, "error", err)
+		if err := errors.Join(s.Auxiliary.Remove(ctx, spare.Server), s.Auxiliary.Remove(ctx, made), ctx.Err()); err != nil {
+			return err
+		}
+	}
+
+	if err := s.requireRoomForCopy(ctx, original, name, 0); err != nil {
+		return err
+	}
+	if err := made.CopyFrom(ctx, original.ID); err != nil {
+		return fmt.Errorf("copy instance server: %w", err)
+	}
+	return nil
 }
 
 // Restore runs a shell command that restores a backup, and returns a stopped server with the host and settings of the
@@ -81,14 +121,12 @@ func (s *Servers) LeaseAuxiliary(ctx context.Context, name, kind string,
 	}
 	defer original.Release()
 
-	server := original.Sibling(s.Auxiliary.NewID(name, kind))
+	server := original.Sibling(s.Auxiliary.NewID(plan.HostNameOf(original.ID), kind))
 	server.Spec = host.Spec{Settings: original.Spec.Settings}
 	made := &host.Lease{Server: server, Details: host.Details{Name: original.Source, Source: original.Source}}
 	err = create(original, made)
 
 	made.Release = func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
-		defer cancel()
 		if err := s.Auxiliary.Remove(ctx, server); err != nil {
 			s.Log.Warn("could not remove an auxiliary server; it will be removed at the next start", "instance", name,
 				"kind", kind, "error", err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"foreshadow/agent/orchestrator/host/backend"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/orchestrator/registry"
 	"foreshadow/cluster/pace"
@@ -33,7 +32,7 @@ func (s *Servers) CheckSize(ctx context.Context, i *registry.Entry) error {
 			WithDetail("The instance uses %s, and the limit is %s.", units.Size(size), units.Size(limit)).
 			WithHint("Set max_size = '%s' or more, within instances.max-size.", plan.SizeSetting(2*size))
 	}
-	return backend.RequireDiskSpace(ctx, running.Host, 0)
+	return s.checkDisk(ctx, running.Host, i.Config.Name)
 }
 
 // throttledSizeCheck returns a CheckSize for frequent calls. Measuring visits every file, so with thousands of tables it
@@ -44,7 +43,7 @@ func (s *Servers) throttledSizeCheck(i *registry.Entry) func(context.Context) er
 	return func(ctx context.Context) error {
 		began := time.Now()
 		if running := i.CurrentServer(); running != nil && began.Before(next) {
-			return backend.RequireDiskSpace(ctx, running.Host, 0)
+			return s.checkDisk(ctx, running.Host, i.Config.Name)
 		}
 		err := s.CheckSize(ctx, i)
 		next = began.Add(min(20*time.Since(began), maxPause))

@@ -10,18 +10,23 @@ import (
 	"foreshadow/agent/orchestrator/registry"
 )
 
-// RemoveServer removes only the server that i's record names.
+// RemoveServer removes only the server that i's record names. Its files may become the instance's spare copy.
 func (s *Servers) RemoveServer(ctx context.Context, i *registry.Entry) error {
 	i.SetServer(nil) // waits for a start in progress
 	server, err := s.findServer(ctx, i.Record())
 	if err != nil {
 		return err
 	}
+	if i.Record().State != registry.Failed && s.Spares.keep(ctx, i.Config.Name, server) {
+		return nil
+	}
 	return server.Remove(ctx)
 }
 
 // RemoveHost removes all servers of an instance that is not ready.
 func (s *Servers) RemoveHost(ctx context.Context, i *registry.Entry) error {
+	s.Spares.remove(func(c *spare) bool { return plan.HostNameOf(c.ID) == i.Config.HostName() })
+
 	i.ServerMu.Lock()
 	defer i.ServerMu.Unlock()
 	i.Server = nil

@@ -24,6 +24,7 @@ type Servers struct {
 	Builder    *builder.Builder // compares instances with the primary
 	Backends   backend.Set
 	Auxiliary  *backend.Auxiliary
+	Spares     *Spares
 	AgentHost  host.Host // its disk may also be the primary's
 	Nice       int       // CPU priority of builds
 	Log        *slog.Logger
@@ -133,13 +134,10 @@ func (s *Servers) StartCopy(ctx context.Context, staged *registry.Entry, kind, o
 		s.copying.Lock()
 		defer s.copying.Unlock()
 	}
-	if err := requireRoomForCopy(ctx, made.Sibling(original), r.Config.Name); err != nil {
-		return err
-	}
 
 	staged.SetServer(made)
 	op.Enter("files")
-	if err := made.CopyFrom(ctx, original); err != nil {
+	if err := s.copyFiles(ctx, r.Config.Name, made.Sibling(original), made); err != nil {
 		return err
 	}
 	if err := made.Sync(ctx); err != nil {

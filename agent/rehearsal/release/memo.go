@@ -3,6 +3,8 @@ package release
 import (
 	"context"
 	"maps"
+	"math"
+	"slices"
 	"time"
 
 	"foreshadow/agent/rehearsal"
@@ -16,8 +18,79 @@ const memoLifetime = 24 * time.Hour
 // storedMemo is what a migration test leaves in the instance's cache for the next test of the same login and role.
 type storedMemo struct {
 	workload.Memo
+	baseline  storedRun
 	nextXID   string // changes with every write to the instance
 	createdAt time.Time
+}
+
+// storedRun is a run of the load on the unchanged instance.
+type storedRun struct {
+	report *workload.Report // nil if there is none
+	load   workload.Options // only its statements, groups and numbers
+}
+
+// maxRateChange is the share of the calls by which a load may differ from that of a stored run.
+const maxRateChange = 0.1
+
+// reportFor returns the run's report with the statement indexes of a similar load, or else nil.
+func (s storedRun) reportFor(o workload.Options) *workload.Report {
+	if s.report == nil || s.load.Duration != o.Duration || s.load.Connections != o.Connections {
+		return nil
+	}
+	changes := ratesOf(o)
+	var total, changed float64
+	for text, rate := range ratesOf(s.load) {
+		total += rate
+		changes[text] -= rate
+	}
+	for _, change := range changes {
+		changed += math.Abs(change)
+	}
+	if changed > maxRateChange*total {
+		return nil
+	}
+
+	report := &workload.Report{Duration: s.report.Duration, Server: s.report.Server}
+	for _, result := range s.report.Statements {
+		text := s.load.Statements[result.Index].Text
+		result.Index = slices.IndexFunc(o.Statements, func(other workload.Statement) bool { return other.Text == text })
+		if result.Index >= 0 {
+			report.Statements = append(report.Statements, result)
+		}
+	}
+	return report
+}
+
+// ratesOf returns the rate of each statement and transaction of a load, by its text.
+func ratesOf(o workload.Options) map[string]float64 {
+	rates := map[string]float64{}
+	for _, s := range o.Statements {
+		rates[s.Text] += s.Rate * o.Factor
+	}
+	for _, g := range o.Groups {
+		text := "BEGIN"
+		for _, i := range g.Statements {
+			text += ";" + o.Statements[i].Text
+		}
+		rates[text] += g.Rate * o.Factor
+	}
+	return rates
+}
+
+// measureBaseline runs the load without the change, unless an earlier test has run a similar one.
+func measureBaseline(ctx context.Context, t *measurement, earlier storedRun) (storedRun, error) {
+	o, err := t.workload(ctx, t.candidate)
+	if err != nil {
+		return earlier, err
+	}
+	if report := earlier.reportFor(o); report != nil {
+		t.Runs[judge.BaselineRun] = report
+		return earlier, nil
+	}
+
+	err = t.measure(ctx, judge.BaselineRun, t.candidate)
+	return storedRun{t.Runs[judge.BaselineRun], workload.Options{Statements: slices.Clone(o.Statements), Groups: o.Groups,
+		Factor: o.Factor, Duration: o.Duration, Connections: o.Connections}}, err
 }
 
 // measureBefore chooses the parameters and measures the load before a migration. It calls only the statements that no
@@ -50,13 +123,14 @@ func measureBefore(ctx context.Context, t *measurement) error {
 			return err
 		}
 		stored.Memo = t.replay.Renewed(probes)
+		stored.baseline = storedRun{}
 		stored.nextXID = state[0].NextXID
 	}
 
 	if err := t.prepareReplay(ctx, stored.Memo); err != nil {
 		return err
 	}
-	if err := t.measure(ctx, judge.BaselineRun, t.candidate); err != nil {
+	if stored.baseline, err = measureBaseline(ctx, t, stored.baseline); err != nil {
 		return err
 	}
 	remembered := t.replay.Remembered()

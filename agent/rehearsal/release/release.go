@@ -21,7 +21,6 @@ import (
 	"foreshadow/agent/rehearsal/load"
 	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/agent/rehearsal/workload"
-	"foreshadow/cluster/pace"
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/sqlerr"
 )
@@ -44,7 +43,7 @@ type Request struct {
 	command *CommandTest // runs the migration, instead of Script
 }
 
-// drainTime is how long the load continues after the migration, so that blocked calls can complete.
+// drainTime is how long the calls that are pending at the end of the migration may take to complete.
 const drainTime = 300 * time.Millisecond
 
 // These limit the search for parameters that return as many rows as on the primary. A release test makes only a few
@@ -340,6 +339,8 @@ func (t *measurement) migrateUnderLoad(ctx context.Context) error {
 	}
 	running, stop := context.WithCancel(ctx)
 	defer stop()
+	migrated := make(chan struct{})
+	o.Stop = migrated
 
 	l := load.StartBackground(running, o, t.replay.Run)
 	select {
@@ -350,7 +351,11 @@ func (t *measurement) migrateUnderLoad(ctx context.Context) error {
 
 	before := t.Runs[judge.BaselineRun]
 	if err = t.migrate(ctx, float64(before.Server.WAL)/before.Duration.Seconds()); err == nil {
-		pace.Sleep(ctx, drainTime)
+		close(migrated)
+		select {
+		case <-l.Done:
+		case <-time.After(drainTime):
+		}
 	}
 	stop()
 	<-l.Done

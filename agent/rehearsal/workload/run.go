@@ -89,9 +89,9 @@ func (l *load) run(ctx context.Context, factor float64, duration time.Duration) 
 		working.Go(func() { r.serve(s) })
 	}
 
-	r.send(ctx, schedule(l.units, factor, duration, l.o.Seed))
+	r.send(schedule(l.units, factor, duration, l.o.Seed))
 	if r.l.o.RollBack {
-		pace.Sleep(ctx, duration-time.Since(r.start)) // the schedule may be empty
+		r.waitUntil(duration) // the schedule may be empty
 	}
 	close(r.queue)
 	done := make(chan struct{})
@@ -114,12 +114,22 @@ func (l *load) run(ctx context.Context, factor float64, duration time.Duration) 
 	return report, ctx.Err()
 }
 
-func (r *run) send(ctx context.Context, calls iter.Seq[call]) {
-	for c := range calls {
-		if wait := c.due - time.Since(r.start); wait > 0 {
-			pace.Sleep(ctx, wait)
+// waitUntil waits for a time of the schedule, and reports whether the schedule continues.
+func (r *run) waitUntil(due time.Duration) bool {
+	if wait := due - time.Since(r.start); wait > 0 {
+		select {
+		case <-time.After(wait):
+		case <-r.ctx.Done():
+		case <-r.l.o.Stop:
+			return false
 		}
-		if ctx.Err() != nil {
+	}
+	return r.ctx.Err() == nil
+}
+
+func (r *run) send(calls iter.Seq[call]) {
+	for c := range calls {
+		if !r.waitUntil(c.due) {
 			return
 		}
 		n := int64(len(r.l.units[c.unit].statements))

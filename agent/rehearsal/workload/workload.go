@@ -86,7 +86,8 @@ type Options struct {
 	Memo     Memo // requires RollBack, because it repeats the keys of new rows; may be nil
 	RollBack bool // roll back every write, which then takes its locks but leaves the rows unchanged
 
-	Goal *Goal // checked by Run; may be nil
+	Goal *Goal           // checked by Run; may be nil
+	Stop <-chan struct{} // ends the schedule early, but not the pending calls; may be nil
 
 	Connections int // number of sessions; 0 means 20
 

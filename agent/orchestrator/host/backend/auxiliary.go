@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/host/kubernetes"
@@ -29,13 +30,15 @@ func NewAuxiliary() *Auxiliary { return &Auxiliary{runID: strings.ToLower(rand.T
 // IsAuxiliary reports whether a server's name comes from NewID.
 func IsAuxiliary(id string) bool { return strings.Contains(id, auxiliaryMark) }
 
-// NewID returns a name for a server beside an instance.
-func (a *Auxiliary) NewID(instance, kind string) string {
-	return fmt.Sprint(instance, ".", kind, a.count.Add(1), auxiliaryMark, a.runID)
+// NewID returns a name for a server on the host of an instance.
+func (a *Auxiliary) NewID(hostName, kind string) string {
+	return fmt.Sprint(hostName, ".", kind, a.count.Add(1), auxiliaryMark, a.runID)
 }
 
-// Remove removes a server. After a failure, the server is removed when its host is next opened.
+// Remove removes a server, even if ctx has ended. After a failure, the server is removed when its host is next opened.
 func (a *Auxiliary) Remove(ctx context.Context, server *host.Server) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
+	defer cancel()
 	err := server.Remove(ctx)
 	if err == nil || errors.Is(err, kubernetes.ErrSQLOnly) {
 		return nil

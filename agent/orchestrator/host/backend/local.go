@@ -25,6 +25,7 @@ type Local struct {
 	TotalMemory  int64 // of all local instances; 0 means no limit
 	ClockLibrary func() string
 	Instances    func() []plan.InstanceConfig // those that use resources, on any backend
+	SpareBytes   func() int64                 // disk space that is freed as soon as it is needed
 }
 
 // Traits implements plan.Backend.
@@ -57,8 +58,12 @@ func (*Local) KeepCPU(_, _ *plan.InstanceConfig) {}
 // CanShiftClock reports whether the library for that is installed.
 func (l *Local) CanShiftClock() bool { return l.ClockLibrary() != "" }
 
-// Disk implements plan.Backend.
-func (l *Local) Disk() (host.Disk, error) { return l.Host.Disk(context.Background()) }
+// Disk counts the spare copies as free space.
+func (l *Local) Disk() (host.Disk, error) {
+	disk, err := l.Host.Disk(context.Background())
+	disk.Free += l.SpareBytes()
+	return disk, err
+}
 
 // CheckMemory returns an error if a local instance does not fit into the container beside the other ones.
 func (l *Local) CheckMemory(c plan.InstanceConfig) error {

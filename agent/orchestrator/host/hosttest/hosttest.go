@@ -73,7 +73,12 @@ func (i *Instance) Run(database, sql string) string {
 func (i *Instance) Use(context.Context, string) (*host.Lease, error) { return i.Lease, nil }
 
 func (i *Instance) Copy(ctx context.Context, _ string) (*host.Lease, error) {
-	return i.Auxiliary("copy", func(s *host.Server) error { return s.StartCopyOf(ctx, i.Server) })
+	return i.Auxiliary("copy", func(s *host.Server) error {
+		if err := s.CopyFrom(ctx, i.ID); err != nil {
+			return err
+		}
+		return s.Start(ctx)
+	})
 }
 
 // Auxiliary leases another server, which create creates.

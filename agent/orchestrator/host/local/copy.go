@@ -1,27 +1,55 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"time"
 
 	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/restore"
 )
 
-func (s *server) CopyFrom(ctx context.Context, name string) error {
+func (s *server) CopyFrom(ctx context.Context, original string) error {
+	return s.copy(ctx, original, "", (*server).backup)
+}
+
+func (s *server) CopyOver(ctx context.Context, original, used string) error {
+	return s.copy(ctx, original, used, (*server).backup)
+}
+
+func (s *server) Recycle(ctx context.Context, original, used string) error {
+	return s.copy(ctx, original, used, (*server).copyWithoutBackup)
+}
+
+// copy creates the server's files, from those of the server used if that is not empty. If the original is running,
+// copyOnline copies it.
+func (s *server) copy(ctx context.Context, name, used string,
+	copyOnline func(*server, context.Context, *postgres.Server, *postgres.Copy) error) (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, err := os.Stat(s.dir()); err == nil {
 		return fmt.Errorf("copy to %q: %w", s.dir(), fs.ErrExist)
 	}
 
+	s.copied = &postgres.Copy{Dir: s.dir()}
+	if used != "" {
+		if s.copied, err = s.host.server(used).moveFiles(ctx, s.dir()); err != nil {
+			return err
+		}
+	}
+	if err := s.copied.Begin(); err != nil {
+		return err
+	}
+
 	original := s.host.server(name)
 	if p := original.started.Load(); p != nil && p.Running() {
-		return original.backup(ctx, p.Server, s.dir())
+		return copyOnline(original, ctx, p.Server, s.copied)
 	}
 
 	original.mu.Lock() // keeps it stopped
@@ -33,12 +61,27 @@ func (s *server) CopyFrom(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	return pg.Clone(s.dir())
+	return pg.Clone(ctx, s.copied)
+}
+
+// moveFiles is like Remove, but renames the data directory if there is one.
+func (s *server) moveFiles(ctx context.Context, dir string) (*postgres.Copy, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute) // a killed server keeps its shared memory
+	defer cancel()
+
+	moved := cmp.Or(s.copied, &postgres.Copy{})
+	moved.Dir = dir
+	if err := s.discardProcesses(ctx); err != nil {
+		return nil, err
+	}
+	return moved, ignoreMissing(os.Rename(s.dir(), dir))
 }
 
 // backup copies the files with PostgreSQL's low-level backup API. A temporary slot retains the WAL that the copy needs
 // in case another checkpoint occurs meanwhile.
-func (s *server) backup(ctx context.Context, pg *postgres.Server, dir string) error {
+func (s *server) backup(ctx context.Context, pg *postgres.Server, to *postgres.Copy) error {
 	c, err := s.Connect(ctx, "postgres")
 	if err != nil {
 		return err
@@ -52,10 +95,21 @@ func (s *server) backup(ctx context.Context, pg *postgres.Server, dir string) er
 	if err := restore.Exec(ctx, c.PgConn(), slot+"; SELECT "+start); err != nil {
 		return err
 	}
-	err = pg.CloneFiles(dir)
+	err = pg.CloneFiles(ctx, to)
 	var label string
 	if e := c.QueryRow(ctx, "SELECT labelfile FROM "+stop).Scan(&label); e != nil || err != nil {
 		return errors.Join(err, e)
 	}
-	return pg.CloneWAL(dir, label)
+	return pg.CloneWAL(ctx, to, label)
+}
+
+// copyWithoutBackup saves the two WAL segments that a backup fills. Its empty label keeps the copy from starting.
+func (s *server) copyWithoutBackup(ctx context.Context, pg *postgres.Server, to *postgres.Copy) error {
+	if err := s.Exec(ctx, inside.Owner, "postgres", "CHECKPOINT"); err != nil { // see postgres.Copy.Begin
+		return err
+	}
+	if err := pg.CloneFiles(ctx, to); err != nil {
+		return err
+	}
+	return pg.CloneWAL(ctx, to, "")
 }

@@ -33,6 +33,7 @@ type server struct {
 	mu       sync.Mutex
 	binDir   string // overrides the host's
 	restored bool
+	copied   *postgres.Copy // nil unless the server was created as a copy
 }
 
 // processes is a server as it was last started.
@@ -171,6 +172,12 @@ func (s *server) Upgrade(ctx context.Context, u host.Upgrade, step host.StepFunc
 func (s *server) Remove(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return errors.Join(s.discardProcesses(ctx), os.RemoveAll(s.dir()))
+}
+
+// discardProcesses ends all processes in the data directory, and discards all of the server but that directory. The
+// caller holds s.mu.
+func (s *server) discardProcesses(ctx context.Context) error {
 	if p := s.started.Swap(nil); p != nil {
 		_, _ = s.Thaw(ctx), p.Quit(ctx) // kills the server if ctx ends first
 	}
@@ -183,6 +190,6 @@ func (s *server) Remove(ctx context.Context) error {
 	}
 
 	postgres.KillProcessesIn(s.dir())
-	s.binDir, s.restored = "", false
-	return errors.Join(os.RemoveAll(s.dir()), os.RemoveAll(s.socketDir))
+	s.binDir, s.restored, s.copied = "", false, nil
+	return os.RemoveAll(s.socketDir)
 }

@@ -51,6 +51,14 @@ func (c client) CopyFrom(ctx context.Context, original string) error {
 	return c.run(ctx, "CopyFrom", original)
 }
 
+func (c client) CopyOver(ctx context.Context, original, used string) error {
+	return c.run(ctx, "CopyOver", original, used)
+}
+
+func (c client) Recycle(ctx context.Context, original, used string) error {
+	return c.run(ctx, "Recycle", original, used)
+}
+
 func (c client) Sync(ctx context.Context) error { return c.run(ctx, "Sync") }
 
 func (c client) Restore(ctx context.Context, command string) error {

@@ -56,6 +56,8 @@ var examples = []example{
 	{"create", onServer("Create", spec), answer{}},
 	{"end loading", onServer("EndLoading", spec), answer{}},
 	{"copy", onServer("CopyFrom", "base"), answer{}},
+	{"copy over", onServer("CopyOver", "base", "used"), answer{}},
+	{"recycle", onServer("Recycle", "base", "used"), answer{}},
 	{"sync", onServer("Sync"), answer{}},
 	{"restore", onServer("Restore", `tar -x < "backup"`), answer{}},
 	{"adopt", onServer("Adopt"), answer{}},
