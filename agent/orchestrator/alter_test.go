@@ -109,6 +109,7 @@ func checkAlterations(t *testing.T, p *primary, options func(*orchestrator.Optio
 	build(t, f.Orchestrator, "one", nil)
 
 	f.checkRefusals()
+	f.checkSpareCopy()
 	f.checkRestartAndReset()
 	f.checkCopies()
 	f.checkRebuilds()

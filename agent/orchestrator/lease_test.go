@@ -61,6 +61,7 @@ func TestCopyIsIndependentAndSurvivesACrash(t *testing.T) {
 	defer original.Release()
 	c.Server = original.Server
 	count(100)
+	o.Servers.Spares.Close()
 	if left, err := os.ReadDir(filepath.Join(dir, "data")); err != nil || len(left) != 2 {
 		t.Errorf("%d folders, want the instance and its baseline: %v", len(left), err)
 	}

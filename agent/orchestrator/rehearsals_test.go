@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"os"
 	"regexp"
 	"slices"
@@ -120,13 +119,9 @@ func wantReport(t *testing.T, report *rehearsal.Report, err error, patterns ...s
 
 func wantNoAuxiliaryServer(t *testing.T, o *orchestrator.Orchestrator, name string) {
 	t.Helper()
-	instance, err := o.Servers.Use(within(t), name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer instance.Release()
-	if names, err := instance.Host.Servers(within(t)); err != nil || strings.Contains(fmt.Sprint(names), "~") {
-		t.Errorf("servers = %v, %v, want no auxiliary one", names, err)
+	o.Servers.Spares.RemoveOfSource("shop")
+	if kinds := auxiliaryServers(t, o, name); len(kinds) > 0 {
+		t.Errorf("auxiliary servers = %v, want none but the spare copy", kinds)
 	}
 }
 

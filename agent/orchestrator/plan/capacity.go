@@ -67,10 +67,12 @@ func (c *InstanceConfig) neededMaxSize() int64 {
 	return max(c.buildPeak(), int64(1+c.Copies)*c.StorageCapacity.Estimate)
 }
 
-// defaultMaxSize lets an instance and its copies double in size, and leaves a margin above the peak of its build.
+// defaultMaxSize lets an instance and its copies double in size, and leaves a margin above the peak of its build, and
+// above the instance with its spare copy.
 func (p *Planner) defaultMaxSize(c *InstanceConfig) int64 {
 	needed := c.neededMaxSize()
-	size := max(minMaxSize, needed+needed/4, 2*c.StorageCapacity.Estimate*int64(1+c.Copies))
+	size := max(minMaxSize, needed+needed/4, 2*RoomForCopy(c.StorageCapacity.Estimate),
+		2*c.StorageCapacity.Estimate*int64(1+c.Copies))
 	if p.MaxSize == LargestMaxSize && needed <= FormerMaxSize {
 		return min(size, FormerMaxSize)
 	}

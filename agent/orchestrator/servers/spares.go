@@ -62,7 +62,11 @@ func (p *Spares) keep(ctx context.Context, name string, used *host.Server) bool 
 	defer p.mu.Unlock()
 	r, hasRoom := p.instanceWithRoom(name)
 	hasSpare := slices.ContainsFunc(p.all, func(s *spare) bool { return s.instance == name })
-	if p.closed || !hasRoom || hasSpare || plan.HostNameOf(used.ID) != r.Config.HostName() {
+	if p.closed || hasSpare || plan.HostNameOf(used.ID) != r.Config.HostName() {
+		return false
+	}
+	if !hasRoom {
+		p.Log.Info("max_size leaves no room for a spare copy, so the next copy writes all files", "instance", name)
 		return false
 	}
 

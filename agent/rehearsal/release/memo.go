@@ -88,6 +88,7 @@ func measureBaseline(ctx context.Context, t *measurement, earlier storedRun) (st
 		return earlier, nil
 	}
 
+	t.step(judge.BaselineRun, 0, int64(o.Duration.Seconds()), "s")
 	err = t.measure(ctx, judge.BaselineRun, t.candidate)
 	return storedRun{t.Runs[judge.BaselineRun], workload.Options{Statements: slices.Clone(o.Statements), Groups: o.Groups,
 		Factor: o.Factor, Duration: o.Duration, Connections: o.Connections}}, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"foreshadow/agent/orchestrator/difference"
@@ -11,6 +12,8 @@ import (
 	"foreshadow/agent/orchestrator/host/hosttest"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release/judge"
+	"foreshadow/agent/rehearsal/workload"
 )
 
 // registeredInstance gives its copies a cache and differences, as the orchestrator does.
@@ -42,8 +45,16 @@ func TestLaterTestsReuseMeasurementsUntilTheInstanceChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	var ranBaseline atomic.Bool
+	instance.OnPhase = func(phase string) {
+		if phase == judge.BaselineRun {
+			ranBaseline.Store(true)
+		}
+	}
+
 	check := func(script, verdict string, wantReuse bool) {
 		t.Helper()
+		ranBaseline.Store(false)
 		p, err := Run(t.Context(), r, Request{Instance: "next", Script: script, Params: map[string]string{"duration": "10ms",
 			"max_block": "1 min", "only_statements": "on", "statements": "60/s: SELECT total FROM orders WHERE id = $1"}})
 		if err != nil {
@@ -53,6 +64,9 @@ func TestLaterTestsReuseMeasurementsUntilTheInstanceChanges(t *testing.T) {
 		if p.Verdict != verdict || reused != wantReuse {
 			t.Errorf("%s: got %s (%s), reuse %t; want %s, reuse %t", script, p.Verdict, p.Reason, reused, verdict, wantReuse)
 		}
+		if ranBaseline.Load() == wantReuse {
+			t.Errorf("%s: ran the load without the change = %t, want %t", script, ranBaseline.Load(), !wantReuse)
+		}
 	}
 
 	check("ALTER TABLE customers ADD x int NOT NULL DEFAULT 0, ALTER id TYPE int USING id::int", rehearsal.Pass, false)
@@ -60,4 +74,28 @@ func TestLaterTestsReuseMeasurementsUntilTheInstanceChanges(t *testing.T) {
 	instance.Run("next", "DELETE FROM public.orders WHERE id > 10")
 	check("ALTER TABLE customers ADD x int NOT NULL", rehearsal.Unknown, false)
 	check("UPDATE orders SET id = -id", rehearsal.Unknown, true) // only new keys can show that it finds no rows
+}
+
+func TestStoredRunServesOnlySimilarLoads(t *testing.T) {
+	t.Parallel()
+	load := func(statements ...workload.Statement) workload.Options {
+		return workload.Options{Factor: 1, Statements: statements}
+	}
+	read, write := workload.Statement{Text: "read", Rate: 100}, workload.Statement{Text: "write", Rate: 20}
+	stored := storedRun{&workload.Report{Statements: []workload.Result{{Index: 1}}}, load(read, write)}
+
+	report := stored.reportFor(load(write, workload.Statement{Text: "rare", Rate: 1}, read))
+	if report == nil || report.Statements[0].Index != 0 {
+		t.Errorf("report for a similar load = %+v, want the write at its new index 0", report)
+	}
+
+	doubled, longer, grouped := load(read, write), load(read, write), load(read, write)
+	doubled.Factor = 2
+	longer.Duration = 1
+	grouped.Groups = []workload.Group{{Statements: []int{0, 1}, Rate: 20}}
+	for _, other := range []workload.Options{load(read), doubled, longer, grouped} {
+		if report := stored.reportFor(other); report != nil {
+			t.Errorf("report for %+v = %+v, want none", other, report)
+		}
+	}
 }
