@@ -205,6 +205,7 @@ func (p Planner) build(ctx context.Context, r plan.Request) (plan.InstanceConfig
 		r.Params["quantile"] = quantile
 	}
 	r.Trial = p.dryRun
+	r.PolicyLimit, _ = ctx.Value(policyLimitKey{}).(int64)
 
 	c, err := p.o.Instances.Planner.Plan(ctx, r)
 	if err != nil {

@@ -83,6 +83,9 @@ func (rt PolicyRuntime) evaluator(by, source string) (*condition.Evaluator, erro
 		}}), nil
 }
 
+// policyLimitKey is the context key of the max_size of the policy that runs a statement.
+type policyLimitKey struct{}
+
 // Act runs a policy's statement in the time zone of its schedule. A statement that creates no request runs as one of
 // the policy's approvers. An AS OF statement first waits for all transactions committed by the due time; an instance of
 // the present waits for running table copies.
@@ -121,7 +124,7 @@ func (rt PolicyRuntime) Act(
 		as.Params = map[string]string{"timezone": d.TimeZone}
 	}
 
-	answer, err := rt.o.Engine().Run(ctx, as, st, d.Do)
+	answer, err := rt.o.Engine().Run(context.WithValue(ctx, policyLimitKey{}, d.MaxSize), as, st, d.Do)
 	if err != nil {
 		return out, err
 	}

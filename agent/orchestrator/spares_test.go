@@ -42,13 +42,6 @@ func (f *alterFixture) wantAuxiliary(when string, want ...string) {
 	}
 }
 
-func (f *alterFixture) awaitSpare() {
-	f.t.Helper()
-	pacetest.Eventually(f.t, "only the spare copy is left", func() bool {
-		return slices.Equal(auxiliaryServers(f.t, f.Orchestrator, "one"), []string{"spare"})
-	})
-}
-
 // testOnCopy checks the number of children on a copy, and deletes them.
 func (f *alterFixture) testOnCopy(children string) {
 	f.t.Helper()
@@ -58,6 +51,7 @@ func (f *alterFixture) testOnCopy(children string) {
 	wantCode(f.t, "test", copied.Exec(within(f.t), inside.Owner, "one", `CREATE ROLE tester;
 		DO $$ BEGIN ASSERT (SELECT count(*) FROM public.children) = `+children+`; END $$; DELETE FROM public.children`), "")
 	copied.Release()
+	f.wantAuxiliary("after a test", "spare")
 }
 
 // checkSpareCopy begins and ends with the instance as it was built.
@@ -71,9 +65,8 @@ func (f *alterFixture) checkSpareCopy() {
 
 	// RESET takes the spare copy, and the replaced server becomes the next one.
 	f.apply(alterRequest{Reset: true}, plan.Restore)
-	f.awaitSpare()
+	f.wantAuxiliary("after RESET", "spare")
 	f.testOnCopy("1700")
-	f.awaitSpare()
 
 	f.elapsed.Add(int64(23 * time.Hour))
 	f.Check(within(f.t))
@@ -107,12 +100,11 @@ func TestSpareCopyYieldsToLimitsAndErasure(t *testing.T) {
 	named := f.createCopy("named", nil, "")
 	f.wantAuxiliary("beside a named copy")
 	wantCode(t, "drop copy", f.DropCopy(within(t), named, func() error { return nil }), "")
-	f.awaitSpare()
+	f.wantAuxiliary("after a named copy", "spare")
 	f.Servers.Spares.RemoveOfSource("shop")
 	f.wantAuxiliary("after an erasure")
 
 	f.testOnCopy("1700")
-	f.awaitSpare()
 	nearlyFull.Store(true)
 	if disk, err := f.Planner.Backend(plan.BackendLocal).Disk(); err != nil || disk.Free == 0 {
 		t.Errorf("disk for a build = %+v, %v; want the spare copy's space to be free", disk, err)

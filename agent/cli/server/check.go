@@ -181,7 +181,7 @@ func copyCost(dir string, maxSize int64) string {
 		return "note: could not measure the cost of copying an instance: " + err.Error()
 	}
 	size := cmp.Or(maxSize, 100<<30)
-	return fmt.Sprintf("note: %s does not support reflinks, so each drill or test copies all files of an instance.\n"+
-		"  A copy of %s takes as much disk space and roughly %s. To avoid this, use XFS or Btrfs.",
+	return fmt.Sprintf("note: %s does not support reflinks, so the first drill or test copies all files of an instance.\n"+
+		"  A copy of %s takes as much disk space and roughly %s. Later tests reuse it. XFS and Btrfs avoid this cost.",
 		dir, units.Size(size), units.Seconds(time.Since(began).Seconds()*float64(size)/sample))
 }

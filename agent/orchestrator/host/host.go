@@ -48,11 +48,11 @@ type Control interface {
 	EndLoading(ctx context.Context, spec Spec) error
 	// CopyFrom creates a stopped copy of another server of the host, which may be running. It does not call Sync.
 	CopyFrom(ctx context.Context, original string) error
-	// CopyOver has the result of CopyFrom. It ends the server used like Remove, but takes over its files, and writes only
-	// the blocks that differ from the original's.
-	CopyOver(ctx context.Context, original, used string) error
-	// Recycle is a cheaper CopyOver, whose result can only serve as the used server of a later one.
-	Recycle(ctx context.Context, original, used string) error
+	// TakeFiles ends another server like Remove, but moves its files to this one. CopyFrom then has the same result as
+	// without them, and writes only the blocks that differ.
+	TakeFiles(ctx context.Context, used string) error
+	// PrepareCopy does most of the work of a later CopyFrom. The server cannot be started in between.
+	PrepareCopy(ctx context.Context, original string) error
 	// Sync flushes the server's files to disk.
 	Sync(ctx context.Context) error
 	// Restore creates a stopped server from the backup that a shell command fetches; see postgres.Restore.

@@ -67,16 +67,20 @@ func (c *InstanceConfig) neededMaxSize() int64 {
 	return max(c.buildPeak(), int64(1+c.Copies)*c.StorageCapacity.Estimate)
 }
 
-// defaultMaxSize lets an instance and its copies double in size, and leaves a margin above the peak of its build, and
-// above the instance with its spare copy.
+// defaultMaxSize lets an instance and its copies double in size, and leaves a margin above the peak of its build.
 func (p *Planner) defaultMaxSize(c *InstanceConfig) int64 {
 	needed := c.neededMaxSize()
-	size := max(minMaxSize, needed+needed/4, 2*RoomForCopy(c.StorageCapacity.Estimate),
-		2*c.StorageCapacity.Estimate*int64(1+c.Copies))
+	size := max(minMaxSize, needed+needed/4, 2*c.StorageCapacity.Estimate*int64(1+c.Copies))
 	if p.MaxSize == LargestMaxSize && needed <= FormerMaxSize {
 		return min(size, FormerMaxSize)
 	}
 	return min(size, p.MaxSize)
+}
+
+// sizeWithSpare returns the max_size under which an instance keeps a spare copy even if its estimate is too low. It stays
+// within the agent's limit, and within that of a policy unless that is 0.
+func (p *Planner) sizeWithSpare(c *InstanceConfig, policyLimit int64) int64 {
+	return min(2*RoomForCopy(c.StorageCapacity.Estimate), p.MaxSize, cmp.Or(policyLimit, p.MaxSize))
 }
 
 // usage lists the work for which an instance needs disk space in addition to its build.

@@ -50,6 +50,7 @@ func (p *Planner) Plan(ctx context.Context, r Request) (c InstanceConfig, err er
 	if w.follow && (w.backtest != "" || r.AsOf != history.AsOf{}) {
 		return c, errCannotFollow
 	}
+	w.policyLimit = r.PolicyLimit
 	return p.planWith(ctx, r, w)
 }
 

@@ -26,6 +26,8 @@ type Request struct {
 	Later   bool              // built later, so skip the disk space check
 	Trial   bool              // the plan is only checked, not built
 	Replace bool              // an instance with this name may exist
+
+	PolicyLimit int64 // the max_size of the policy that makes the request; 0 if none does
 }
 
 // Fidelity levels: planner statistics only, a sample of the rows, or all rows.
@@ -38,6 +40,7 @@ const (
 type requestParams struct {
 	fidelity, backend string
 	share, load       float64
+	policyLimit       int64
 	volume, clock     string
 	backtest          string // the preferred basis; empty for an ordinary instance
 	quantile          float64

@@ -49,7 +49,7 @@ func (p *Planner) planSize(w requestParams, c *InstanceConfig) error {
 	}
 
 	c.StorageCapacity.Estimate = estimate
-	c.StorageCapacity.Max = cmp.Or(w.maxSize, p.defaultMaxSize(c))
+	c.StorageCapacity.Max = cmp.Or(w.maxSize, max(p.defaultMaxSize(c), p.sizeWithSpare(c, w.policyLimit)))
 
 	cpu, memory := p.Backend(c.Backend).DefaultSize(estimate)
 	cpu = cmp.Or(w.cpu, cpu)

@@ -49,6 +49,17 @@ func TestLockTableGrowsOnlyForManyTables(t *testing.T) {
 	}
 }
 
+func TestRoomForSpareCopyStaysWithinLimits(t *testing.T) {
+	t.Parallel()
+	instance := &InstanceConfig{StorageCapacity: StorageCapacity{Estimate: 100}}
+	for _, c := range []struct{ agentLimit, policyLimit, want int64 }{{1000, 0, 250}, {210, 0, 210}, {1000, 220, 220}} {
+		p := Planner{MaxSize: c.agentLimit}
+		if got := p.sizeWithSpare(instance, c.policyLimit); got != c.want {
+			t.Errorf("max_size = %d, want %+v", got, c)
+		}
+	}
+}
+
 func TestDefaultLimitsFollowTheSize(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

@@ -84,7 +84,10 @@ func (s *Servers) copyFiles(ctx context.Context, name string, original, made *ho
 	if spare := s.Spares.take(ctx, original.ID); spare != nil {
 		err := s.requireRoomForCopy(ctx, original, name, spare.bytes)
 		if err == nil {
-			err = made.CopyOver(ctx, original.ID, spare.ID)
+			err = made.TakeFiles(ctx, spare.ID)
+		}
+		if err == nil {
+			err = made.CopyFrom(ctx, original.ID)
 		}
 		if err == nil {
 			return nil

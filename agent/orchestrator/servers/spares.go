@@ -2,7 +2,6 @@ package servers
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"sync"
@@ -47,8 +46,8 @@ type spare struct {
 	done   chan struct{} // closed when it has been taken or removed
 }
 
-// keep turns a used server into its instance's spare copy, in the background. If it returns false, the caller must remove
-// the server.
+// keep ends a used server, and turns its files into its instance's spare copy. If it returns false, the caller must
+// remove the server.
 func (p *Spares) keep(ctx context.Context, name string, used *host.Server) bool {
 	ctx = context.WithoutCancel(ctx)
 	disk, err := used.Host.Disk(ctx)
@@ -57,26 +56,42 @@ func (p *Spares) keep(ctx context.Context, name string, used *host.Server) bool 
 	}
 	p.removeUnwanted(name)
 
+	ctx, cancel := context.WithCancel(ctx)
+	s := p.add(name, used, cancel)
+	if s == nil {
+		cancel()
+		return false
+	}
+
+	taking, endTaking := context.WithTimeout(ctx, time.Minute)
+	defer endTaking()
+	if err = s.TakeFiles(taking, used.ID); err != nil { // as in a pod of an earlier release
+		cancel()
+	}
+	go p.hold(ctx, s)
+	return err == nil
+}
+
+// add registers a spare copy on the host of a used server, or returns nil if the instance cannot have one.
+func (p *Spares) add(name string, used *host.Server, cancel func()) *spare {
 	// A drop changes the state before it looks for spare copies, so the state is read under the lock.
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	r, hasRoom := p.instanceWithRoom(name)
 	hasSpare := slices.ContainsFunc(p.all, func(s *spare) bool { return s.instance == name })
 	if p.closed || hasSpare || plan.HostNameOf(used.ID) != r.Config.HostName() {
-		return false
+		return nil
 	}
 	if !hasRoom {
 		p.Log.Info("max_size leaves no room for a spare copy, so the next copy writes all files", "instance", name)
-		return false
+		return nil
 	}
 
 	s := &spare{Server: used.Sibling(p.Auxiliary.NewID(r.Config.HostName(), "spare")), instance: name,
 		source: r.Config.Source, original: r.ServerID(), bytes: r.SizeBytes, keptAt: p.Now(),
-		offer: make(chan struct{}), done: make(chan struct{})}
-	ctx, s.cancel = context.WithCancel(ctx)
+		cancel: cancel, offer: make(chan struct{}), done: make(chan struct{})}
 	p.all = append(p.all, s)
-	go p.hold(ctx, s, used)
-	return true
+	return s
 }
 
 // instanceWithRoom returns the record of a ready instance, and whether its max_size allows for a spare copy.
@@ -98,7 +113,7 @@ func (p *Spares) margin(h host.Host) int64 {
 }
 
 // hold prepares a spare copy, and offers it until it is taken or ctx ends.
-func (p *Spares) hold(ctx context.Context, s *spare, used *host.Server) {
+func (p *Spares) hold(ctx context.Context, s *spare) {
 	defer func() {
 		s.cancel()
 		p.mu.Lock()
@@ -108,7 +123,7 @@ func (p *Spares) hold(ctx context.Context, s *spare, used *host.Server) {
 	}()
 
 	checkDisk := func() error { return backend.RequireDiskSpace(ctx, s.Host, p.margin(s.Host)) }
-	err := pace.Watch(ctx, watchEvery, checkDisk, func(ctx context.Context) error { return s.Recycle(ctx, s.original, used.ID) })
+	err := pace.Watch(ctx, watchEvery, checkDisk, func(ctx context.Context) error { return s.PrepareCopy(ctx, s.original) })
 	if err == nil {
 		select {
 		case s.offer <- struct{}{}:
@@ -117,11 +132,10 @@ func (p *Spares) hold(ctx context.Context, s *spare, used *host.Server) {
 		}
 	}
 
-	isEarlierPod := sqlerr.Code(err) == sqlerr.FeatureNotSupported
-	if ctx.Err() == nil && !isEarlierPod {
+	if ctx.Err() == nil {
 		p.Log.Warn("could not prepare the spare copy of an instance", "instance", s.instance, "error", err)
 	}
-	if err := errors.Join(p.Auxiliary.Remove(ctx, used), p.Auxiliary.Remove(ctx, s.Server)); err != nil {
+	if err := p.Auxiliary.Remove(ctx, s.Server); err != nil {
 		p.Log.Warn("could not remove the spare copy of an instance", "instance", s.instance, "error", err)
 	}
 }

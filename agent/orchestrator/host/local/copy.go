@@ -16,33 +16,24 @@ import (
 )
 
 func (s *server) CopyFrom(ctx context.Context, original string) error {
-	return s.copy(ctx, original, "", (*server).backup)
+	return s.copy(ctx, original, (*server).backup)
 }
 
-func (s *server) CopyOver(ctx context.Context, original, used string) error {
-	return s.copy(ctx, original, used, (*server).backup)
+func (s *server) PrepareCopy(ctx context.Context, original string) error {
+	return s.copy(ctx, original, (*server).copyWithoutBackup)
 }
 
-func (s *server) Recycle(ctx context.Context, original, used string) error {
-	return s.copy(ctx, original, used, (*server).copyWithoutBackup)
-}
-
-// copy creates the server's files, from those of the server used if that is not empty. If the original is running,
-// copyOnline copies it.
-func (s *server) copy(ctx context.Context, name, used string,
-	copyOnline func(*server, context.Context, *postgres.Server, *postgres.Copy) error) (err error) {
+// copy creates or updates the server's files. If the original is running, copyOnline copies it.
+func (s *server) copy(ctx context.Context, name string,
+	copyOnline func(*server, context.Context, *postgres.Server, *postgres.Copy) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, err := os.Stat(s.dir()); err == nil {
+	isUnusedCopy := s.copied != nil && s.started.Load() == nil
+	if _, err := os.Stat(s.dir()); err == nil && !isUnusedCopy {
 		return fmt.Errorf("copy to %q: %w", s.dir(), fs.ErrExist)
 	}
 
-	s.copied = &postgres.Copy{Dir: s.dir()}
-	if used != "" {
-		if s.copied, err = s.host.server(used).moveFiles(ctx, s.dir()); err != nil {
-			return err
-		}
-	}
+	s.copied = cmp.Or(s.copied, &postgres.Copy{Dir: s.dir()})
 	if err := s.copied.Begin(); err != nil {
 		return err
 	}
@@ -64,19 +55,25 @@ func (s *server) copy(ctx context.Context, name, used string,
 	return pg.Clone(ctx, s.copied)
 }
 
-// moveFiles is like Remove, but renames the data directory if there is one.
-func (s *server) moveFiles(ctx context.Context, dir string) (*postgres.Copy, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (s *server) TakeFiles(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute) // a killed server keeps its shared memory
 	defer cancel()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	used := s.host.server(name)
+	used.mu.Lock()
+	defer used.mu.Unlock()
 
-	moved := cmp.Or(s.copied, &postgres.Copy{})
-	moved.Dir = dir
-	if err := s.discardProcesses(ctx); err != nil {
-		return nil, err
+	copied := cmp.Or(used.copied, &postgres.Copy{})
+	if err := used.discardProcesses(ctx); err != nil {
+		return err
 	}
-	return moved, ignoreMissing(os.Rename(s.dir(), dir))
+	if err := os.Rename(used.dir(), s.dir()); err != nil {
+		return err
+	}
+	copied.Dir = s.dir()
+	s.copied = copied
+	return nil
 }
 
 // backup copies the files with PostgreSQL's low-level backup API. A temporary slot retains the WAL that the copy needs

@@ -74,22 +74,18 @@ func TestReusedCopyEqualsFreshCopy(t *testing.T) {
 		must(t, tested.Exec(ctx, inside.Owner, "postgres", fmt.Sprintf(check, round)))
 		runRandomTest(t, tested, random, round)
 
-		// A canceled restore leaves nothing, or files in an unknown state.
-		restoring, cancel := context.WithCancel(ctx)
-		if random.IntN(4) == 0 {
-			cancel()
+		must(t, spare.TakeFiles(ctx, tested.ID))
+		if random.IntN(3) > 0 { // the result must not depend on it
+			must(t, spare.PrepareCopy(ctx, original.ID))
 		}
-		if err := spare.Recycle(restoring, original.ID, tested.ID); err != nil && restoring.Err() == nil {
-			t.Fatal(err)
-		}
-		cancel()
 
 		original.Run("postgres", "UPDATE public.rounds SET n = n + 1; UPDATE public.orders SET note = 'old' WHERE id = 1")
 		isOnline := round%3 != 2
 		if !isOnline {
 			must(t, original.Stop(ctx))
 		}
-		must(t, tested.CopyOver(ctx, original.ID, spare.ID))
+		must(t, tested.TakeFiles(ctx, spare.ID))
+		must(t, tested.CopyFrom(ctx, original.ID))
 		must(t, fresh.CopyFrom(ctx, original.ID))
 
 		want := describeFiles(t, filepath.Join(original.Dir, fresh.ID), isOnline)

@@ -100,12 +100,12 @@ func (f fakeHost) CopyFrom(_ context.Context, original string) error {
 	return f.record("CopyFrom", original)
 }
 
-func (f fakeHost) CopyOver(_ context.Context, original, used string) error {
-	return f.record("CopyOver", original, used)
+func (f fakeHost) TakeFiles(_ context.Context, used string) error {
+	return f.record("TakeFiles", used)
 }
 
-func (f fakeHost) Recycle(_ context.Context, original, used string) error {
-	return f.record("Recycle", original, used)
+func (f fakeHost) PrepareCopy(_ context.Context, original string) error {
+	return f.record("PrepareCopy", original)
 }
 
 func (f fakeHost) Sync(context.Context) error {

@@ -51,12 +51,12 @@ func (c client) CopyFrom(ctx context.Context, original string) error {
 	return c.run(ctx, "CopyFrom", original)
 }
 
-func (c client) CopyOver(ctx context.Context, original, used string) error {
-	return c.run(ctx, "CopyOver", original, used)
+func (c client) TakeFiles(ctx context.Context, used string) error {
+	return c.run(ctx, "TakeFiles", used)
 }
 
-func (c client) Recycle(ctx context.Context, original, used string) error {
-	return c.run(ctx, "Recycle", original, used)
+func (c client) PrepareCopy(ctx context.Context, original string) error {
+	return c.run(ctx, "PrepareCopy", original)
 }
 
 func (c client) Sync(ctx context.Context) error { return c.run(ctx, "Sync") }

@@ -27,8 +27,6 @@ func serverRoutes(c host.Control, step host.StepFunc) map[string]route {
 		"Create":     action1(c.Create),
 		"EndLoading": action1(c.EndLoading),
 		"CopyFrom":   action1(c.CopyFrom),
-		"CopyOver":   action2(c.CopyOver),
-		"Recycle":    action2(c.Recycle),
 		"Sync":       action(c.Sync),
 		"Restore":    action1(c.Restore),
 		"Adopt":      action(c.Adopt),
@@ -36,6 +34,9 @@ func serverRoutes(c host.Control, step host.StepFunc) map[string]route {
 		"Upgrade": query1(func(ctx context.Context, u host.Upgrade) (string, error) {
 			return c.Upgrade(ctx, u, step)
 		}),
+
+		"TakeFiles":   action1(c.TakeFiles),
+		"PrepareCopy": action1(c.PrepareCopy),
 
 		"Start":  action1(c.Start),
 		"Stop":   action(c.Stop),
@@ -92,10 +93,4 @@ func action(method func(context.Context) error, args ...any) route {
 func action1[A any](method func(context.Context, A) error) route {
 	var a A
 	return action(func(ctx context.Context) error { return method(ctx, a) }, &a)
-}
-
-func action2[A, B any](method func(context.Context, A, B) error) route {
-	var a A
-	var b B
-	return action(func(ctx context.Context) error { return method(ctx, a, b) }, &a, &b)
 }
