@@ -150,6 +150,9 @@ func TestAdviceFindsIndexesAndLeavesInstancesUnchanged(t *testing.T) {
 		defer conn.Close(within(t))
 		files := 0
 		_ = filepath.WalkDir(dir, func(path string, _ os.DirEntry, _ error) error {
+			if strings.Contains(path, ".spare") {
+				return nil
+			}
 			// PostgreSQL keeps the files of dropped indexes, empty, until the next checkpoint.
 			if info, err := os.Stat(path); err == nil && info.Size() > 0 && relationFile.MatchString(path) {
 				files++
