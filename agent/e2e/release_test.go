@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"foreshadow/cluster/kernel"
 )
 
 // checkReleases tests migrations on an instance as a CI job does.
@@ -55,6 +57,19 @@ func checkReleases(t *testing.T, d *dev, instance string) {
 		if cmd.ProcessState.ExitCode() != c.exit || !strings.Contains(string(out), c.want) {
 			t.Errorf("%s on %s: exit status %d, want %d:\n%s", c.migration, c.instance, cmd.ProcessState.ExitCode(), c.exit, out)
 		}
+	}
+}
+
+// checkErasureRemovesSpareCopy must follow a release test.
+func checkErasureRemovesSpareCopy(t *testing.T, d *dev) {
+	t.Helper()
+	dir := filepath.Join(d.dir, "agent", "instances", "data")
+	if spares, _ := filepath.Glob(filepath.Join(dir, "*.spare*")); len(spares) != 1 && !kernel.Reflinks(dir) {
+		t.Errorf("spare copies after a test = %v, want one", spares)
+	}
+	d.decide(t, "ERASE FROM orders WHERE id = -1")
+	if spares, _ := filepath.Glob(filepath.Join(dir, "*.spare*")); len(spares) > 0 {
+		t.Errorf("spare copies after ERASE = %v, want none", spares)
 	}
 }
 

@@ -117,7 +117,8 @@ func TestSpareCopyYieldsToLimitsAndErasure(t *testing.T) {
 	nearlyFull.Store(false)
 
 	f.testOnCopy("1700")
-	f.apply(alterRequest{Params: params{"copies": "0", "max_size": units.Megabytes(entry.Record().SizeBytes * 3 / 2)}}, plan.InPlace)
+	limit := units.Megabytes(entry.Record().SizeBytes * 3 / 2)
+	f.apply(alterRequest{Params: params{"copies": "0", "max_size": limit}}, plan.InPlace)
 	f.wantAuxiliary("above max_size")
 	f.expect("SHOW transaction_read_only", "off")
 }

@@ -52,8 +52,8 @@ func (s *Servers) Use(ctx context.Context, name string) (*host.Lease, error) {
 	return l, nil
 }
 
-// Copy copies a ready instance to a separate server on its host, which Release removes or keeps as the spare copy. Run Copy
-// and all work on the copy under WithHostDiskGuard. The same applies to Restore and LeaseAuxiliary.
+// Copy copies a ready instance to a separate server on its host, which Release removes or keeps as the spare copy.
+// Run Copy and all work on the copy under WithHostDiskGuard. The same applies to Restore and LeaseAuxiliary.
 func (s *Servers) Copy(ctx context.Context, name string) (*host.Lease, error) {
 	copied, err := s.LeaseAuxiliary(ctx, name, "copy", func(original, made *host.Lease) error {
 		if err := original.RequireRows(); err != nil {
