@@ -64,8 +64,11 @@ func (c TimeColumn) hasHistory() bool {
 // clock matches names of numeric columns that may contain times.
 var clock = regexp.MustCompile(`(?i)time|date|stamp|creat|expir|seen|unix|epoch|clock|(?:at|ts|since|until|ed|_on|_ms)$`)
 
+// identifier matches names such as creator_id. A snowflake key is as large as a time in nanoseconds.
+var identifier = regexp.MustCompile(`(?:_id|_ID|[a-z]Id)$`)
+
 // NamesTime reports whether a numeric column's name suggests Unix times. Ticks then checks its values.
-func NamesTime(column string) bool { return clock.MatchString(column) }
+func NamesTime(column string) bool { return clock.MatchString(column) && !identifier.MatchString(column) }
 
 // Ticks returns the units per second of a column of Unix times, or 0 if it is not one. All positive values, from low to
 // high, must be in this century. Values of zero or less mean "never".

@@ -3,6 +3,7 @@ package keyform
 import (
 	"fmt"
 	"math"
+	"math/bits"
 	"slices"
 	"strings"
 
@@ -19,7 +20,9 @@ type Clock struct {
 	Width, Length int
 	fixed         []Span // the characters after the ticks that are not free, such as a version
 
-	Bits int // in a number, the ticks are followed by this many bits
+	// In a number, the ticks are followed by this many bits. Their value is Node plus a counter that stays below Counters.
+	Bits           int
+	Node, Counters int64
 }
 
 const (
@@ -136,23 +139,39 @@ func findNumberClock(s Sample, numbers []int64) *Clock {
 		for _, c := range snowflakeClocks {
 			times := read(c)
 			if s.arePlausible(times) && slices.Max(times) > float64(s.Now.Unix())-30*day {
-				return &c
+				return c.withNode(numbers)
 			}
 		}
 		return nil
 	}
 
 	clocks := []Clock{{Tick: 0.01, Bits: 24}} // Sonyflake
-	for bits := 8; bits <= 24; bits++ {
-		clocks = append(clocks, Clock{Tick: 0.001, Bits: bits})
+	for width := 8; width <= 24; width++ {
+		clocks = append(clocks, Clock{Tick: 0.001, Bits: width})
 	}
 	for _, c := range clocks {
 		if offset, ok := s.offsetOf(read(c)); ok {
 			c.Epoch = offset
-			return &c
+			return c.withNode(numbers)
 		}
 	}
 	return nil
+}
+
+// minCounterBits leaves room for the rows of one tick, even if the sample shows no counter.
+const minCounterBits = 10
+
+// withNode returns the clock with the bits after the ticks that all numbers share, such as that of a shard.
+func (c *Clock) withNode(numbers []int64) *Clock {
+	mask := int64(1)<<c.Bits - 1
+	var varying int64
+	for _, n := range numbers {
+		varying |= (n ^ numbers[0]) & mask
+	}
+
+	c.Counters = 1 << min(c.Bits, max(minCounterBits, bits.Len64(uint64(varying))))
+	c.Node = numbers[0] & mask &^ (c.Counters - 1)
+	return c
 }
 
 // isNearlyAll reports whether a number of keys is at least 95% of the sample.

@@ -103,3 +103,13 @@ func TestCreationTimesRevealTheLayoutOfASnowflake(t *testing.T) {
 		t.Errorf("clock = %+v, want 23 bits and the epoch %d", clock, epoch)
 	}
 }
+
+func TestSnowflakeKeepsItsShard(t *testing.T) {
+	t.Parallel()
+	clock := Infer(sampleOf(func(r *rand.Rand, _ int, ms int64) string {
+		return fmt.Sprint((ms-1314220021721)<<23 + 5<<10 + r.Int64N(1<<10))
+	}, true)).Clock
+	if clock == nil || clock.Node != 5<<10 || clock.Counters != 1<<10 {
+		t.Errorf("clock = %+v, want the shard 5 above a counter of 10 bits", clock)
+	}
+}

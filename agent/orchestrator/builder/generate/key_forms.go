@@ -85,7 +85,7 @@ func (f *uniqueValues) formedValue(v, j, at string) string {
 		}
 		return fmt.Sprintf("(left(%s::text, -%d) || %s)", v, form.Tail, withTicks(form.Clock, tail, ticks))
 	case form.Clock != nil:
-		return fmt.Sprintf("(((%s) << %d) + %s %% %d)", ticks, form.Clock.Bits, j, 1<<form.Clock.Bits)
+		return fmt.Sprintf("(((%s) << %d) + %d + %s %% %d)", ticks, form.Clock.Bits, form.Clock.Node, j, form.Clock.Counters)
 	}
 	return quote.Fill("({low} + (hashtextextended({seeded}, 0) + 2::numeric ^ 63) % ({high}::numeric - {low} + 1))::bigint",
 		quote.Fields{"seeded": seeded, "low": form.Low, "high": form.High})
