@@ -3,7 +3,9 @@ package orchestrator_test
 import (
 	"math"
 	"os"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -89,9 +91,14 @@ func TestInstanceContinuesTheRecentPast(t *testing.T) {
 				relation, got, want)
 		}
 	}
+	followsIssues := []string{"public.journals", "public.time_entries", "public.votes"}
 	for _, r := range o.Registry.Reports() {
-		if r.CheckName == fidelity.CheckNote || r.CheckName == fidelity.CheckRows && r.Result != "exact" {
-			t.Errorf("%s: %s, want exact rows and no note", r.Relation, r.Result)
+		want := "exact"
+		if slices.Contains(followsIssues, r.Relation) {
+			want = "to match the rows of public.issues"
+		}
+		if r.CheckName == fidelity.CheckNote || r.CheckName == fidelity.CheckRows && !strings.HasSuffix(r.Result, want) {
+			t.Errorf("%s: %s, want no note, and rows that are %q", r.Relation, r.Result, want)
 		}
 	}
 

@@ -16,6 +16,10 @@ var (
 	idColumn = regexp.MustCompile(`^(.+?)(?:_id|_ID|Id|ID)$|^(parent)$`)
 	// hierarchy matches the names of columns that refer to their own table.
 	hierarchy = regexp.MustCompile(`(?i)parent|ancest|path|tree|lineage|root|thread|reply|travers|hierarch`)
+	// tableName matches the simplified names of columns that hold the name of a table or class.
+	tableName = regexp.MustCompile(`(table|model|class|collection|entity|resource|object)(name|type|kind)?$|^(type|kind)$`)
+	// anyRow matches the simplified nouns that fit the rows of any table.
+	anyRow = regexp.MustCompile(`^(target|source|subject|related|foreign|ref|reference|record|row|item|object|entity|resource|model)+$`)
 	// userRoles lists words that usually denote a reference to a user.
 	userRoles = strings.Fields("author owner creator assignee assignedto createdby updatedby sender actor")
 )
@@ -30,6 +34,12 @@ func Noun(column string) string {
 
 // IsTypeColumn reports whether a column names the table of a polymorphic reference, as in Rails and Laravel.
 func IsTypeColumn(column, noun string) bool { return simplified(column) == simplified(noun)+"type" }
+
+// NamesAnyRow reports whether a noun, such as target_record, does not tell to which table it refers.
+func NamesAnyRow(noun string) bool { return anyRow.MatchString(simplified(noun)) }
+
+// MayHoldTableName reports whether a column's name suggests that its values name tables.
+func MayHoldTableName(column string) bool { return tableName.MatchString(simplified(column)) }
 
 // MayName reports whether a table's name contains the last word of a noun, as page_revisions does for latest_revision.
 func MayName(table, noun string) bool {

@@ -109,6 +109,18 @@ func (c *Column) NameContains(words ...string) bool {
 	return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(strings.ToLower(c.Name), w) })
 }
 
+// Trait returns an SQL condition for what may go with a row's state: the value of a boolean, or else that the column is set.
+// It returns "" for a column that is always set.
+func (c *Column) Trait(row string) string {
+	switch {
+	case c.Is(types.Bool):
+		return row + "." + c.Ident() + " IS TRUE"
+	case c.NotNull:
+		return ""
+	}
+	return row + "." + c.Ident() + " IS NOT NULL"
+}
+
 // Hashable returns SQL for the column's value in a row, in a type that can be hashed.
 func (c *Column) Hashable(row string) string {
 	if c.IsInteger() || c.Is(types.UUID) {

@@ -27,10 +27,11 @@ func (sh *Schema) ParentsFirst() []*Table {
 	return out
 }
 
-// awaited returns a parent that is not done, or nil. If required is set, nullable references are ignored.
+// awaited returns a parent that is not done, or nil. A pointer to one of the row's children does not count. If required is
+// set, nullable references are ignored.
 func (t *Table) awaited(done map[*Table]bool, required bool) *Table {
 	for _, f := range t.ForeignKeys {
-		if f.Parent != t && !done[f.Parent] && (!required || t.Column(f.Columns[0]).NotNull) {
+		if f.Parent != t && !done[f.Parent] && !t.PointsToChild(f) && (!required || t.Column(f.Columns[0]).NotNull) {
 			return f.Parent
 		}
 	}

@@ -105,9 +105,9 @@ func (t *Table) define(c catalog.Table, place Relation, roots map[uint32]*Table)
 	for _, x := range c.Indexes {
 		k := &Key{Name: x.Name, primary: x.Primary, Expression: slices.Contains(x.KeyColumns, ""),
 			Predicate: x.Predicate, Columns: x.Columns, NullsEqual: x.NullsEqual, Terms: x.Terms}
-		if x.Exclusion {
+		if slices.ContainsFunc(x.Operators, func(operator string) bool { return operator != "=" }) {
 			t.Exclusions = append(t.Exclusions, k)
-		} else if x.Unique {
+		} else if x.Unique || x.Exclusion {
 			t.Keys = append(t.Keys, k)
 		} else if len(x.Columns) == 1 && !k.Expression {
 			t.Lookups = append(t.Lookups, x.Columns[0])
@@ -160,4 +160,14 @@ func (sh *Schema) Projected(figures map[string]int64, t *Table) (sum int64, ok b
 		}
 	}
 	return sum, ok
+}
+
+// IsReferenced reports whether a reference, declared or inferred, leads to a column.
+func (sh *Schema) IsReferenced(t *Table, c *Column) bool {
+	for _, f := range sh.ReferencesTo(t) {
+		if slices.Contains(f.RefColumns, c.Name) {
+			return true
+		}
+	}
+	return false
 }

@@ -42,16 +42,17 @@ type Table struct {
 	DeletedShare float64    // the share of inserted rows that are eventually deleted
 
 	// Maintained by package generate.
-	Rows         int64  // existing rows
-	NewRows      int64  // planned new rows
-	Target       int64  // projected rows; -1 keeps the row count
-	FullRows     int64  // for a sample: rows that a full instance would have
-	CountFollows *Table // the parent to whose new rows the number of new rows was fitted
-	FirstXID     int64  // rows from this transaction onward are new; 0 before growth
-	updatedXID   int64  // an exception: the transaction in which Update changed existing rows
-	Shrunk       bool   // rows were deleted
-	Moved        bool   // all rows were shifted in time, because few of today's would remain
-	Grown        bool   // new rows were inserted
+	Rows         int64   // existing rows
+	NewRows      int64   // planned new rows
+	Target       int64   // projected rows; -1 keeps the row count
+	FullRows     int64   // for a sample: rows that a full instance would have
+	CountFollows *Table  // the parent to whose new rows the number of new rows was fitted
+	State        *Column // the status that existing rows change as they age; may be nil
+	FirstXID     int64   // rows from this transaction onward are new; 0 before growth
+	updatedXID   int64   // an exception: the transaction in which Update changed existing rows
+	Shrunk       bool    // rows were deleted
+	Moved        bool    // all rows were shifted in time, because few of today's would remain
+	Grown        bool    // new rows were inserted
 }
 
 // Key is a unique index. Predicate is set for a partial one.
@@ -99,6 +100,11 @@ func (t *Table) InKey(name string) bool {
 	return slices.ContainsFunc(slices.Concat(t.Keys, t.Exclusions), func(k *Key) bool {
 		return slices.Contains(k.Columns, name)
 	})
+}
+
+// IsUnique reports whether a unique key without a predicate consists of exactly the named columns.
+func (t *Table) IsUnique(columns ...string) bool {
+	return slices.ContainsFunc(t.Keys, func(k *Key) bool { return slices.Equal(k.Columns, columns) && k.Predicate == "" })
 }
 
 // PrimaryKey returns the column of a single-column primary key, or nil.

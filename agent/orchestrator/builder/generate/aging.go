@@ -3,6 +3,7 @@ package generate
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
@@ -29,6 +30,7 @@ type life struct {
 	states, transient []string          // in the order of age; those that rows leave
 	secondary         []*dataset.Column // further states, which change together with the first
 	events, touches   []*dataset.Column
+	traits            map[*dataset.Column]string // see readTraits
 }
 
 // planAging plans the changes of a table's rows until the horizon, except those of derived columns.
@@ -72,7 +74,7 @@ func (p *planner) planLife(ctx context.Context, t *table) error {
 
 // readLife finds the columns that change with age and may be changed: a draft must not become visible.
 func (p *planner) readLife(ctx context.Context, t *table) (l life, err error) {
-	free := dataset.Filter(t.Columns, func(c *dataset.Column) bool { return !t.IsAggregate(c) })
+	free := dataset.Filter(t.Columns, t.hasOwnValues)
 	l.touches = dataset.Filter(free, func(c *dataset.Column) bool { return c.LastModified && t.Updatable(c) })
 	if !t.HasCreationTime() || t.Rows < inspect.MinRows {
 		return l, nil
@@ -109,7 +111,48 @@ func (p *planner) readLife(ctx context.Context, t *table) (l life, err error) {
 			return t.holdsEvent(c) && !c.InView && !t.InPredicate(c)
 		})
 	}
-	return l, nil
+	if l.state != nil {
+		l.traits, err = p.readTraits(ctx, t, l)
+	}
+	return l, err
+}
+
+// hasOwnValues reports whether a column has values that do not come from children. A ticket's closing time may equal that of
+// its rating, but a ticket without a rating has one too.
+func (t *table) hasOwnValues(c *dataset.Column) bool {
+	return !slices.ContainsFunc(t.Derived, func(d *dataset.Derived) bool { return d.Column == c && !d.Bound && !d.Partial })
+}
+
+// readTraits finds the columns that are set or true only in some states, such as a tracking number. It returns SQL for the
+// value that each column's trait should have in the state of the row t.
+func (p *planner) readTraits(ctx context.Context, t *table, l life) (map[*dataset.Column]string, error) {
+	columns := dataset.Filter(t.Columns, func(c *dataset.Column) bool {
+		isKnown := c == l.state || c == t.Time || slices.Contains(l.secondary, c) || slices.Contains(l.touches, c) || !t.hasOwnValues(c)
+		return c.Trait("t") != "" && !isKnown && !c.InView && !t.InPredicate(c) && (t.Updatable(c) || t.mayInheritParent(c))
+	})
+	var conditions []string
+	for _, c := range columns {
+		conditions = append(conditions, c.Trait("t"))
+	}
+
+	expected, err := inspect.ReadTraitsOfStates(ctx, p.db, l.state, t.SmallSample(), conditions)
+	if err != nil {
+		return nil, err
+	}
+	traits := map[*dataset.Column]string{}
+	for i, c := range columns {
+		if expected[i] != "" {
+			traits[c] = expected[i]
+		}
+	}
+	return traits, nil
+}
+
+// mayInheritParent reports whether a row can take a reference from its model, which may belong to another tenant.
+func (t *table) mayInheritParent(c *dataset.Column) bool {
+	f := t.reference(c.Name)
+	return f != nil && f.IsPlain() && len(f.shared) == 0 && !c.Generated && !t.InKey(c.Name) && !t.PointsToChild(f.ForeignKey) &&
+		f.parent != t && !f.parent.Moved && !f.parent.Expires() && len(t.tenantColumns()) == 0
 }
 
 // inheritChanges stores what each heir takes from its models m. Without the history, a row o that is in a final state
@@ -144,6 +187,26 @@ func (p *planner) inheritChanges(ctx context.Context, t *table, l life) error {
 		aged[c] = fmt.Sprintf("coalesce(%s, t.%s)", c.FromTimestamp(at), c)
 	}
 
+	for _, c := range dataset.Filter(t.Columns, func(c *dataset.Column) bool { return l.traits[c] != "" }) {
+		value := "m." + c.Ident()
+		if c.HoldsTime() {
+			value = c.FromTimestamp(fmt.Sprintf("CASE WHEN m.%s IS NOT NULL THEN least(%s + h.shift, %s) END", c, c.At("m"), horizon))
+		}
+		ofModel := inherit(fmt.Sprintf("(array_agg((%s)::text ORDER BY h.shift DESC) FILTER (WHERE %s))[1]", value, follows))
+		aged[c] = quote.Fill(`CASE WHEN {new_state} <> t.{state} THEN (
+				SELECT CASE WHEN ({trait}) <> {expected} THEN {of_model}::{type} ELSE t.{column} END
+				FROM (SELECT {new_state} AS {state}, {own} AS {column}) t) ELSE {own} END`, quote.Fields{
+			"trait":     c.Trait("t"),
+			"expected":  l.traits[c],
+			"of_model":  ofModel,
+			"type":      c.TypeName,
+			"column":    c,
+			"new_state": aged[l.state],
+			"state":     l.state,
+			"own":       dataset.ValueOf(aged, c),
+		})
+	}
+
 	for _, c := range l.touches {
 		at := inherit(quote.Fill("max({time} + h.shift) FILTER (WHERE {time} > h.since AND {time} + h.shift <= {horizon})",
 			quote.Fields{"time": c.At("m"), "horizon": horizon}))
@@ -164,6 +227,7 @@ func (p *planner) inheritChanges(ctx context.Context, t *table, l life) error {
 
 	t.updates = updates
 	t.aged = aged
+	t.State = l.state
 	t.ageJoin = fmt.Sprintf(" LEFT JOIN %s_values aged ON aged.key = t.%s", t.heirsName, key)
 	return nil
 }

@@ -137,7 +137,8 @@ func (r *repairer) createdAt(row string) string {
 // because policies often treat NULL as visible to all. The duplicates of an inferred key are only reported.
 func (r *repairer) giveUp(ctx context.Context, k *key, n int64) error {
 	if k.inferred {
-		r.db.Notef(r.t, "%d new rows repeat a combination of %s, which is distinct today", n, k.Name)
+		r.db.Report.BreakRule(r.t.Label(), k.Columns[0], fmt.Sprintf("is distinct together with %s on the primary, but not in %d new rows",
+			k.Columns[1], n))
 		return nil
 	}
 
@@ -177,7 +178,10 @@ func movables(t *table, k *key) []*foreignKey {
 	var out []*foreignKey
 	for _, name := range k.Columns {
 		f := t.reference(name)
-		if f != nil && f.IsPlain() && f.parent != t && len(f.shared) == 0 {
+		if f == nil || f.parent.tenant && t.hasChildren && k.spare != nil { // the children would stay with the donor's tenant
+			continue
+		}
+		if f.IsPlain() && f.parent != t && len(f.shared) == 0 {
 			out = append(out, f)
 		}
 	}
@@ -249,13 +253,23 @@ func (r *repairer) move(ctx context.Context, k *key, f *foreignKey, round int, r
 		rowTime = r.t.Time.At("n")
 	}
 
-	// A sample of a large table offers enough parents. Each round takes another one.
+	// A sample of a large table offers enough parents, unless they must have a certain tenant. Each round takes another one.
 	const parentsPerRow = 20
 	isOffered := "true"
-	if step := f.parent.Rows / max(dataset.SmallSampleRows, parentsPerRow*rows); step > 1 {
+	tenant := "''::text"
+	presentTenant := tenant
+	joinPresent := ""
+	if g := r.t.sharedTenant(f); g != nil {
+		tenant = fmt.Sprintf("coalesce(p.%s::text, '')", g.ColumnIdent())
+		presentTenant = fmt.Sprintf("coalesce(present.%s::text, '')", g.ColumnIdent())
+		joinPresent = fmt.Sprintf(` JOIN %s n ON n."fs$j" = c.j JOIN %s present ON %s`, r.t.stageName, f.parent, f.On("present", "n"))
+	} else if step := f.parent.Rows / max(dataset.SmallSampleRows, parentsPerRow*rows); step > 1 {
 		isOffered = f.parent.isChosen("p", f.RefColumns, step+int64(round))
 	}
 	return r.db.Run(ctx, quote.Fill(sqlFile("random_parents"), quote.Fields{
+		"tenant":         tenant,
+		"present_tenant": presentTenant,
+		"join_present":   joinPresent,
 		"is_offered":     isOffered,
 		"stage":          r.t.stageName,
 		"reference":      fk,

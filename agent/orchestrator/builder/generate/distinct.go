@@ -54,7 +54,8 @@ func (p keyPlanner) planDistinctPairs(ctx context.Context, t *table) error {
 	}
 
 	partners := dataset.Filter(t.Columns, func(c *dataset.Column) bool {
-		return t.mayRenew(c) && t.unique[c.Name] == nil && !c.IsKind
+		isDay := c == t.Time && c.Is(types.Date)
+		return isDay || t.mayRenew(c) && t.unique[c.Name] == nil && !c.IsKind
 	})
 	for _, f := range t.fks {
 		if !f.IsPlain() || f.parent == t {

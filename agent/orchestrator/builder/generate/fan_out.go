@@ -79,19 +79,20 @@ func fanOutJobs(tables []*table) (jobs []dataset.Job) {
 	return jobs
 }
 
-// MeasureFinalFanOuts repeats the measurements. With statistics, the planner would hash all children for this.
-func (g *Generator) MeasureFinalFanOuts(ctx context.Context) error {
-	return g.db.RunParallel(ctx, len(g.schema.tables), func(ctx context.Context, db *dataset.Session, i int) error {
-		t := g.schema.tables[i]
-		for _, was := range t.fanOuts {
-			is, err := measureFanOut(ctx, db, t, was.ref)
-			if err != nil {
+// FinalFanOutJobs returns the jobs that repeat the measurements. They must run before their tables are analyzed, because with
+// statistics the planner would hash all children.
+func (g *Generator) FinalFanOutJobs() (jobs []dataset.Job) {
+	for _, t := range g.schema.tables {
+		t.finalFanOuts = make([]fanOut, len(t.fanOuts))
+		for i, was := range t.fanOuts {
+			run := func(ctx context.Context, db *dataset.Session) (err error) {
+				t.finalFanOuts[i], err = measureFanOut(ctx, db, t, was.ref)
 				return err
 			}
-			t.finalFanOuts = append(t.finalFanOuts, is)
+			jobs = append(jobs, dataset.Job{Reads: []any{t.Label(), was.ref.parent.Label()}, Run: run})
 		}
-		return nil
-	})
+	}
+	return jobs
 }
 
 // ReportFanOuts compares each reference with the source, and reports the rules that only the source's rows obey.

@@ -55,10 +55,10 @@ func New(db *dataset.Session, schema *dataset.Schema, opts Options) *Generator {
 func (g *Generator) using(db *dataset.Session) *Generator { return &Generator{db, g.opts, g.schema} }
 
 // Plan decides how many rows each table gets and how their keys stay valid. It runs after Shrink, when the counts are
-// final.
-func (g *Generator) Plan(ctx context.Context) error {
+// final. The other jobs use idle sessions, after the tables that they read have been planned.
+func (g *Generator) Plan(ctx context.Context, others []dataset.Job) error {
 	p := planner{db: g.db, opts: g.opts, schema: g.schema}
-	return p.plan(ctx)
+	return p.plan(ctx, others)
 }
 
 // TurnOver shifts expiring rows to the horizon, or marks them for replacement by Shrink and growth.

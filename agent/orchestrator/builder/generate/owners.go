@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"foreshadow/agent/orchestrator/builder/dataset"
 	"foreshadow/agent/orchestrator/builder/inspect"
 	"foreshadow/sql/quote"
 )
@@ -23,6 +24,10 @@ type ownership struct {
 // chooseOwners finds the reference through which most of a table's donors point to donors of another table, for example
 // a line item's order rather than its product. A parent that grows much less than the table cannot own its rows.
 func (p *planner) chooseOwners(ctx context.Context, t *table) error {
+	if t.holder != nil && t.holder.donors > 0 && (t.shifts == nil || t.holder.dated) {
+		return p.followHolder(ctx, t)
+	}
+
 	refs := slices.DeleteFunc(slices.Clone(t.fks), func(f *foreignKey) bool {
 		return f.frozen || f.parent == t || f.parent.donors == 0 || (t.shifts != nil && !f.parent.dated)
 	})
@@ -63,39 +68,66 @@ func (p *planner) chooseOwners(ctx context.Context, t *table) error {
 	}
 
 	t.owners = best.refs
+	t.mayBeWhole = t.shifts == nil || ratio(best.rows, t.windowRows) >= minFamilyShare/2
 	t.needed = float64(best.parents) >= inspect.MatchThreshold*float64(best.donors)
 	if i := slices.IndexFunc(refs, func(f *foreignKey) bool { return f.parent.tenant }); i >= 0 && t.shifts != nil {
 		t.tenantRef = refs[i]
-		t.owners = append(refs[i:i+1:i+1], slices.DeleteFunc(t.owners, func(f *foreignKey) bool { return f == refs[i] })...)
+		t.owners = slices.DeleteFunc(t.owners, func(f *foreignKey) bool { return f == t.tenantRef })
+
+		position := 0
+		if len(t.owners) == 1 && t.owners[0].parent.isWhole && t.owners[0].parent.refersTo(t.tenantRef.parent) {
+			position = 1 // the owner has its tenant's copies, and a row must not miss one of them
+		}
+		t.owners = slices.Insert(t.owners, position, t.tenantRef)
 	}
 	return nil
 }
 
-// findTenants marks tenant tables: parents that a row shares with another of its parents, as a task and its assignee
-// share an account. All rows of a tenant are copied with it. Otherwise a copy could reference a row of the donor's
-// tenant.
-func (p *planner) findTenants(ctx context.Context, t *table) error {
-	for _, own := range t.fks {
-		for _, f := range t.fks {
-			i := slices.IndexFunc(f.parent.fks, func(g *foreignKey) bool {
-				return g.parent == own.parent && g.Tag == "" && g.AsText == own.AsText &&
-					slices.Equal(g.RefColumns, own.RefColumns)
-			})
-			if i < 0 || own.parent.tenant || own.parent == t || own.parent == f.parent || own.Tag != "" ||
-				len(own.Columns) > 1 {
-				continue
-			}
-			query := quote.Fill(`SELECT coalesce(avg((t.{tenant} = p.{parent_tenant})::integer) >= {threshold}, false)
-				FROM {sample} JOIN {parent} p ON {refers}`, quote.Fields{
-				"tenant":        own.ColumnIdent(),
-				"parent_tenant": f.parent.fks[i].ColumnIdent(),
-				"threshold":     inspect.MatchThreshold,
-				"sample":        t.SmallSample(),
-				"parent":        f.parent,
-				"refers":        f.On("p", "t"),
-			})
-			if err := p.db.Scan(ctx, query, &own.parent.tenant); err != nil {
-				return err
+func (t *table) refersTo(parent *table) bool {
+	return slices.ContainsFunc(t.fks, func(f *foreignKey) bool { return f.parent == parent })
+}
+
+// findTenants marks tenant tables: those that a row reaches in two ways, as a task and its assignee share an account, or
+// as an order line's order and article share a supplier. All rows of a tenant are copied with it. Otherwise a copy could
+// reference a row of the donor's tenant.
+func (p *planner) findTenants(ctx context.Context, growing []*table) error {
+	err := p.eachInAnyOrder(ctx, growing, func(ctx context.Context, p *planner, t *table) error { return p.readMeetings(ctx, t) })
+	for _, t := range growing {
+		for _, m := range t.meetings {
+			p.schema.plans[m.Table()].tenant = true
+		}
+	}
+	return err
+}
+
+func (p *planner) readMeetings(ctx context.Context, t *table) error {
+	for _, pair := range t.MeetingPaths() {
+		if slices.ContainsFunc(t.meetings, func(known dataset.Meeting) bool { return known.Second == pair.Second }) {
+			continue
+		}
+		query := quote.Fill("SELECT coalesce(avg(({agree})::integer) >= {threshold}, false) FROM {sample}{joins}", quote.Fields{
+			"agree":     pair.First.Key("q") + " = " + pair.Second.Key("p"),
+			"threshold": inspect.MatchThreshold,
+			"sample":    t.SmallSample(),
+			"joins":     pair.First.Join("q") + pair.Second.Join("p"),
+		})
+		var agree bool
+		if err := p.db.Scan(ctx, query, &agree); err != nil {
+			return err
+		}
+		if agree {
+			t.meetings = append(t.meetings, pair)
+		}
+	}
+	return nil
+}
+
+// sharedTenant returns the reference of the parent in f that must agree with another of the row's references, or nil.
+func (t *table) sharedTenant(f *foreignKey) *dataset.ForeignKey {
+	for _, m := range t.meetings {
+		for _, path := range []dataset.Path{m.First, m.Second} {
+			if path.Via == f.ForeignKey {
+				return path.Last
 			}
 		}
 	}

@@ -161,10 +161,12 @@ func (p *planner) readLineages(ctx context.Context, t *table) error {
 		return nil
 	}
 
-	for _, path := range t.Columns {
-		if !path.IsText() || path.Generated || t.paths[path.Name].own || t.paths[path.Name].above {
-			continue
-		}
+	paths, err := p.likelyLineages(ctx, t, up)
+	if err != nil {
+		return fmt.Errorf("find lineages: %w", err)
+	}
+
+	for _, path := range paths {
 		for _, name := range t.Columns {
 			if !name.IsText() || name == path || t.reference(name.Name) != nil || t.lineages[path.Name] != nil {
 				continue
@@ -192,6 +194,26 @@ func (p *planner) readLineages(ctx context.Context, t *table) error {
 		}
 	}
 	return nil
+}
+
+// likelyLineages returns the texts that often extend those of a row's parent.
+func (p *planner) likelyLineages(ctx context.Context, t *table, up *foreignKey) (likely []*dataset.Column, err error) {
+	texts := dataset.Filter(t.Stored(), func(c *dataset.Column) bool {
+		return c.IsText() && !t.paths[c.Name].own && !t.paths[c.Name].above
+	})
+	tests := quote.List(texts, func(c *dataset.Column) string {
+		return quote.Fill(`(avg((starts_with(t.{path}::text COLLATE "C", p.{path}::text COLLATE "C")
+			AND length(t.{path}::text) > length(p.{path}::text))::integer) > 0.5) IS TRUE`, quote.Fields{"path": c})
+	})
+
+	var extends []bool
+	err = p.db.Scanf(ctx, &extends, "SELECT ARRAY[%s]::boolean[] FROM %s JOIN %s p ON %s", tests, t.Sample(), t, up.On("p", "t"))
+	for i, isLikely := range extends {
+		if isLikely {
+			likely = append(likely, texts[i])
+		}
+	}
+	return likely, err
 }
 
 // treeReference returns a table's first single-column reference to itself, or nil.

@@ -47,7 +47,7 @@ func (p *planner) jobFor(tables []*table, step planningStep) dataset.NumberedJob
 	}
 }
 
-func (p *planner) plan(ctx context.Context) error {
+func (p *planner) plan(ctx context.Context, others []dataset.Job) error {
 	// Parents come first, because children depend on their plans.
 	ordered := p.schema.parentsFirst()
 	for _, t := range ordered {
@@ -73,9 +73,12 @@ func (p *planner) plan(ctx context.Context) error {
 		return err
 	}
 
+	if err := p.findTenants(ctx, growing); err != nil {
+		return err
+	}
 	for _, t := range growing { // these steps change the parents, and cannot run in parallel
-		if err := p.findTenants(ctx, t); err != nil {
-			return fmt.Errorf("find the tenants of %s: %w", t.Label(), err)
+		if ordered, err = p.findParts(ctx, t, ordered); err != nil {
+			return fmt.Errorf("find the parts of %s: %w", t.Label(), err)
 		}
 		t.linkParents()
 	}
@@ -85,16 +88,16 @@ func (p *planner) plan(ctx context.Context) error {
 
 	err = p.eachInParallel(ctx, ordered, func(ctx context.Context, p *planner, t *table) error {
 		defer p.db.Progress.Advance("plan", t.Label(), t.Work(dataset.Planning))
+		defer t.recordAgedColumns()
 		if t.NewRows == 0 {
 			return p.planAging(ctx, t)
 		}
 		return dataset.RunSteps(ctx, t, p.planReplay, p.readSpans, p.planAging)
-	}, fanOutJobs(ordered)...)
+	}, append(fanOutJobs(ordered), others...)...)
 
 	for _, t := range ordered {
 		t.stageParentsOfStandIns()
 		t.recordCounters()
-		t.recordAgedColumns()
 	}
 	return err
 }
@@ -131,6 +134,7 @@ func (t *table) linkParents() {
 		if f.frozen {
 			continue
 		}
+		f.parent.hasChildren = true
 		for _, name := range f.RefColumns {
 			f.parent.expose(name)
 			if f.parent.unique[name] == nil || len(f.RefColumns) > 1 {

@@ -15,14 +15,19 @@ import (
 // are rel and tid (the donor), period, shift, at (the time of the copies), copies, before (the number of earlier new
 // rows) and the exposed keys. Children join the plan to find their parents' new rows.
 type replay struct {
-	exposes   []string      // key columns by which other tables find a donor
-	owners    []*foreignKey // the reference whose parent determines a row's copies; several if polymorphic
-	needed    bool          // every owner has a child, so thinning must keep the first
-	tenant    bool          // the rows are tenants, whose children are copied one to one
-	tenantRef *foreignKey   // the reference to a tenant table; always the first owner
-	dated     bool          // copies preserve the donors' spacing in time, by their own or their owner's times
-	periods   int
-	donors    int64 // in the last period; 0 until the table has a plan
+	exposes       []string          // key columns by which other tables find a donor
+	owners        []*foreignKey     // the reference whose parent determines a row's copies; several if polymorphic
+	needed        bool              // every owner has a child, so thinning must keep the first
+	mayBeWhole    bool              // enough donors have a recent owner to make it worth counting them exactly
+	isWhole       bool              // a row whose owner is a donor gets exactly as many copies as that owner
+	skipsLateRows bool              // the few rows whose owners are older than the window get no copies
+	holder        *table            // the table of whose rows these rows are parts; see findHolder
+	tenant        bool              // the rows are tenants, whose children are copied one to one
+	meetings      []dataset.Meeting // the ways in which a row reaches its tenants
+	tenantRef     *foreignKey       // the reference to a tenant table, which is among the owners
+	dated         bool              // copies preserve the donors' spacing in time, by their own or their owner's times
+	periods       int
+	donors        int64 // in the last period; 0 until the table has a plan
 }
 
 func (t *table) expose(name string) {
@@ -61,7 +66,7 @@ func (p *planner) planReplay(ctx context.Context, t *table) error {
 
 	for {
 		candidates, shares := p.candidates(t)
-		if err := p.writePlan(ctx, t, candidates, shares, t.tenantRef != nil || t.limitsKinds()); err != nil {
+		if err := p.writePlan(ctx, t, candidates, shares, t.tenantRef != nil || t.limitsKinds() || t.isWhole); err != nil {
 			return err
 		}
 		if err := p.keepFamilies(ctx, t); err != nil {
@@ -78,10 +83,13 @@ func (p *planner) planReplay(ctx context.Context, t *table) error {
 
 		switch {
 		case planned == t.NewRows:
+			t.repairKeys = slices.DeleteFunc(t.repairKeys, t.keepsKey)
 			return nil
 		case t.owners != nil: // no parent of a donor has a copy
 			t.owners = nil
 			t.tenantRef = nil
+			t.isWhole = false
+			t.skipsLateRows = false
 		case t.shifts != nil: // no copy falls before the horizon
 			t.shifts = nil
 		default:
@@ -114,21 +122,34 @@ func (t *table) exposedList(expression func(name string) string) string {
 type candidateQuery struct {
 	from, joins, order string
 	period, shift, at  string // see replay
+	owned              string // the number of copies of the owner, or else of its heirs; NULL without either
+	isCurrent          string // see joinCurrent
 	sameOwner          string // the columns that identify the owner's plan row
 	first              string // true for the first candidate of each owner
 	weekOf             string // an index into shares
 	shares             []float64
 }
 
-// candidates returns the query for the donors in each period, and each week's share of the new rows.
-func (p *planner) candidates(t *table) (query string, shares []float64) {
-	currentJoins, isCurrent := t.joinCurrent()
+func (p *planner) newCandidateQuery(t *table) candidateQuery {
+	var currentJoins, isCurrent string
+	if !t.isWhole {
+		currentJoins, isCurrent = t.joinCurrent()
+	}
 	q := candidateQuery{
 		joins:     t.joinOwners() + currentJoins,
 		order:     t.KeyOrder(""),
+		owned:     t.ownerColumn("copies"),
+		isCurrent: isCurrent,
 		sameOwner: t.ownerColumn("r") + ", " + t.ownerColumn("rel"),
 		weekOf:    "0",
 		shares:    []float64{1},
+	}
+	if t.followsHeirs() {
+		q.owned = fmt.Sprintf("coalesce(%s, heir.heirs, CASE WHEN %s IS NOT NULL THEN 0 END)", q.owned, t.subject.Row("t"))
+	} else if t.skipsLateRows {
+		q.owned = fmt.Sprintf("coalesce(%s, CASE WHEN %s THEN 0 END)", q.owned, t.refersToOwner())
+	} else if t.isWhole && t.limitsKinds() { // an older subject already has its row
+		q.owned = fmt.Sprintf("coalesce(%s, CASE WHEN %s THEN 0 END)", q.owned, t.subject.isOnce())
 	}
 
 	switch {
@@ -139,12 +160,12 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 	default:
 		q.spreadNewest(t)
 	}
+	return q
+}
 
-	needed := t.neededCondition(q.first, isCurrent)
-	owned := t.ownerColumn("copies")
-	if t.followsHeirs() {
-		owned = fmt.Sprintf("coalesce(%s, heir.heirs, CASE WHEN %s IS NOT NULL THEN 0 END)", owned, t.subject.Row("t"))
-	}
+// candidates returns the query for the donors in each period, and each week's share of the new rows.
+func (p *planner) candidates(t *table) (query string, shares []float64) {
+	q := p.newCandidateQuery(t)
 	return quote.Fill(`SELECT row_number() OVER w AS r, t.tableoid AS rel, t.ctid AS tid,
 		{period} AS period, {shift} AS shift, {at} AS at, CASE WHEN {at} > {until} THEN -1 ELSE {week} END AS week,
 		{owned}::float8 AS owned, {needed} AS needed{keys} FROM {from} WINDOW w AS (ORDER BY {order}) ORDER BY {order}`,
@@ -155,8 +176,8 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 			"shift":  q.shift,
 			"until":  dataset.Timestamp(t.until),
 			"week":   q.weekOf,
-			"owned":  owned,
-			"needed": needed,
+			"owned":  q.owned,
+			"needed": t.neededCondition(q.first, q.isCurrent),
 			"keys":   t.exposedList(func(name string) string { return "t." + quote.Ident(name) + " AS " + t.exposed(name) }),
 			"from":   q.from,
 		}), q.shares
@@ -187,7 +208,7 @@ func (q *candidateQuery) replayWindow(p *planner, t *table) {
 	q.order = q.at + ", " + q.order
 	q.first = fmt.Sprintf("row_number() OVER (PARTITION BY %s ORDER BY %s) = 1", q.sameOwner, q.order)
 	all := weeklyShares(t.until.Sub(t.since), p.lastWeek(t))
-	if t.windowRows*int64(t.periods) >= 5*int64(len(all)) && !t.limitsKinds() && !t.expiresByAge {
+	if t.windowRows*int64(t.periods) >= 5*int64(len(all)) && !t.limitsKinds() && !t.isWhole && !t.expiresByAge {
 		q.shares = all
 		q.weekOf = fmt.Sprintf("floor(date_part('epoch', %s - %s) / 604800)::integer", dataset.Timestamp(t.until), q.at)
 	}
@@ -240,13 +261,15 @@ func (q *candidateQuery) spreadNewest(t *table) {
 
 // neededCondition returns the SQL condition for the donors that thinning removes last.
 func (t *table) neededCondition(isFirstOfOwner, orIsCurrent string) string {
-	needed := "false"
-	if t.needed && t.owners != nil {
-		needed = t.ownerColumn("r") + " IS NOT NULL AND " + isFirstOfOwner
+	hasOwner := t.ownerColumn("r") + " IS NOT NULL"
+	needed := "false" + orIsCurrent
+	if t.isWhole {
+		needed = hasOwner
+	} else if t.needed && t.owners != nil {
+		needed = hasOwner + " AND " + isFirstOfOwner + orIsCurrent
 	}
-	needed += orIsCurrent
 	if t.tenantRef != nil {
-		needed += " OR o0.r IS NOT NULL"
+		needed += fmt.Sprintf(" OR o%d.r IS NOT NULL", slices.Index(t.owners, t.tenantRef))
 	}
 	if t.limitsKinds() {
 		needed += " OR " + t.subject.isOnce()
@@ -280,32 +303,4 @@ func (t *table) ownerColumn(name string) string {
 		parts = append(parts, fmt.Sprintf("o%d.%s", i, name))
 	}
 	return "coalesce(" + strings.Join(parts, ", ") + ")"
-}
-
-// keepFamilies replans a self-referencing table so that a row and its descendants, such as a question and its answers,
-// get the same number of copies.
-func (p *planner) keepFamilies(ctx context.Context, t *table) error {
-	var ups []string
-	var joins strings.Builder
-	for i, f := range t.fks {
-		if f.parent == t && !f.frozen {
-			parent := fmt.Sprintf("p%d", i)
-			ups = append(ups, fmt.Sprintf("CASE WHEN %s.r < c.r THEN %s.r END", parent, parent))
-			fmt.Fprintf(&joins, " LEFT JOIN %s %s ON %s AND %s.period = c.period", t.planName, parent, f.inPlan(parent), parent)
-		}
-	}
-	if ups == nil {
-		return nil
-	}
-
-	families := quote.Fill(sqlFile("families"), quote.Fields{
-		"plan":     t.planName,
-		"table":    t,
-		"is_donor": isDonor("c"),
-		"parents":  strings.Join(ups, ", "),
-		"joins":    joins.String(),
-		"seed":     t.RandomSeed,
-		"keys":     t.exposedList(func(name string) string { return "c." + t.exposed(name) }),
-	})
-	return p.writePlan(ctx, t, families, []float64{1}, true)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
@@ -18,30 +17,11 @@ type subject struct {
 	*foreignKey
 	kind   string   // SQL for the kind of row t
 	common []string // the kinds that many parents have
-	once   []string // those that a parent has at most once, or a fixed number of times
+	once   []string // those that a parent has at most once
 	late   bool     // rows arrive for parents that are older than the window, and the copies go to their heirs
 }
 
-const (
-	minLateShare = 0.01 // of the rows in the window
-	// maxAdjustment is the share of a table's projected rows by which it may deviate in order to keep a rule.
-	maxAdjustment = 0.1
-)
-
-// followPolymorphicParents grows a table that has rows for all of its parents, such as a search index. The forecast
-// does not know these references.
-func (t *table) followPolymorphicParents() {
-	var parents, added int64
-	for _, f := range dataset.Filter(t.fks, func(f *foreignKey) bool { return f.Tag != "" }) {
-		parents += f.parent.Rows
-		added += f.parent.NewRows
-	}
-	if added > 0 && ratio(t.Rows, parents) >= inspect.MatchThreshold {
-		t.NewRows = int64(ratio(t.Rows, parents) * float64(added))
-		t.CountFollows = dataset.Find(t.fks,
-			func(f *foreignKey) bool { return f.Tag != "" && f.parent.NewRows > 0 }).parent.Table
-	}
-}
+const minLateShare = 0.01 // of the rows in the window
 
 // subjectReference returns the reference to the largest parent if that grows, or nil.
 func (t *table) subjectReference() (largest *foreignKey) {
@@ -53,7 +33,8 @@ func (t *table) subjectReference() (largest *foreignKey) {
 		if f.Tag != "" && (!f.OnlyTag || f.AsText) { // the subjects are in several tables, or have keys of another type
 			return nil
 		}
-		if f.parent != t && !t.PointsToChild(f.ForeignKey) && f.parent.Rows >= inspect.MinRows && (largest == nil || f.parent.Rows > largest.parent.Rows) {
+		mayBeSubject := f.parent != t && f.parent.holder != t && !t.PointsToChild(f.ForeignKey) && f.parent.Rows >= inspect.MinRows
+		if mayBeSubject && (largest == nil || f.parent.Rows > largest.parent.Rows) {
 			largest = f
 		}
 	}
@@ -89,14 +70,7 @@ func (p *planner) readSubject(ctx context.Context, t *table) error {
 	}
 
 	s := &subject{foreignKey: f, kind: "''::text"}
-	unique := slices.ContainsFunc(t.keys, func(k *key) bool {
-		return slices.Equal(k.Columns, f.Columns) && k.Predicate == ""
-	})
-	isFixed, err := p.hasFixedFamilies(ctx, t, f)
-	if err != nil {
-		return err
-	}
-	if unique || isFixed {
+	if t.IsUnique(f.Columns...) {
 		s.common = []string{""}
 		s.once = []string{""}
 	} else if err := p.readKinds(ctx, t, s); err != nil {
@@ -105,29 +79,6 @@ func (p *planner) readSubject(ctx context.Context, t *table) error {
 
 	t.subject = s
 	return p.readLateness(ctx, t, s)
-}
-
-// hasFixedFamilies reports whether each parent gets the same number of rows at once, as a feature gets one for each
-// environment. Such rows are copied exactly as often as their parent.
-func (p *planner) hasFixedFamilies(ctx context.Context, t *table, f *foreignKey) (isFixed bool, err error) {
-	size := ratio(t.Rows, f.parent.Rows)
-	if size < 1.5 || math.Abs(size-math.Round(size)) > 0.1 {
-		return false, nil
-	}
-
-	created := "NULL::timestamptz"
-	if t.HasCreationTime() {
-		created = t.Time.At("t")
-	}
-	err = p.db.Scan(ctx, quote.Fill(sqlFile("fixed_family"), quote.Fields{
-		"created":   created,
-		"child":     t,
-		"reference": f.ColumnIdent(),
-		"is_chosen": t.isChosen("t", f.Columns, t.parentStep(f)),
-		"min_rows":  inspect.MinRows,
-		"threshold": inspect.MatchThreshold,
-	}), &isFixed)
-	return isFixed, err
 }
 
 // readKinds finds the common kinds of children. All are of one kind, unless parents have several.
@@ -182,7 +133,12 @@ func (p *planner) readLateness(ctx context.Context, t *table, s *subject) error 
 		"refers":         s.On("p", "t"),
 		"in_window":      t.inWindow(),
 	})
-	err := p.db.Scan(ctx, query, &s.late)
+	if err := p.db.Scan(ctx, query, &s.late); err != nil || !s.late {
+		return err
+	}
+
+	isTied, err := p.hasTiedReference(ctx, t, s)
+	s.late = !isTied
 	if s.late && (p.schema.Secured || t.Column(s.Columns[0]).InView) {
 		s.late = false
 		p.db.Reportf(t, fidelity.CheckRule,
@@ -190,6 +146,29 @@ func (p *planner) readLateness(ctx context.Context, t *table, s *subject) error 
 				"because a policy or view may decide who sees them", parent.Label())
 	}
 	return err
+}
+
+// hasTiedReference reports whether the rows of a subject agree in another reference, as the documents of a personal team
+// have one author. That reference would not suit an heir, unless it is the tenant, which an heir shares with its model.
+func (p *planner) hasTiedReference(ctx context.Context, t *table, s *subject) (bool, error) {
+	for _, f := range t.fks {
+		isTenant := f.parent.tenant && s.parent.refersTo(f.parent)
+		if f == s.foreignKey || f.parent == t || f.parent.holder == t || f.parent.Rows < inspect.MinRows || isTenant {
+			continue
+		}
+		var isTied bool
+		err := p.db.Scan(ctx, quote.Fill(sqlFile("tied_reference"), quote.Fields{
+			"table":     t,
+			"subject":   s.ColumnIdent(),
+			"other":     f.ColumnIdent(),
+			"is_chosen": t.isChosen("t", s.Columns, t.parentStep(s.foreignKey)),
+			"min_rows":  inspect.MinRows,
+		}), &isTied)
+		if isTied || err != nil {
+			return isTied, err
+		}
+	}
+	return false, nil
 }
 
 // followsHeirs reports whether a table's new rows refer to the heirs of their donors' subjects.
@@ -212,34 +191,4 @@ func (s *subject) isOnce() string {
 func (s *subject) joinHeir(row, shift, number string) string {
 	return fmt.Sprintf(" LEFT JOIN %s heir ON heir.model = %s.%s AND heir.shift = %s AND heir.number = %s AND heir.related",
 		s.parent.heirsName, row, s.ColumnIdent(), shift, number) + s.Tagged(row)
-}
-
-// fitCount adjusts the number of new rows to what their subjects allow. Forecasts are made for each table alone, and
-// may expect more invoices than orders. If the difference is large, the projection prevails.
-func (p *planner) fitCount(ctx context.Context, t *table) error {
-	if !t.limitsKinds() {
-		return nil
-	}
-
-	candidates, _ := p.candidates(t)
-	query := quote.Fill(`SELECT coalesce(sum(coalesce(owned, 1)) FILTER (WHERE needed), 0)::bigint,
-		coalesce(sum(coalesce(owned, 1)) FILTER (WHERE NOT needed), 0)::bigint FROM ({candidates}) c WHERE week >= 0`,
-		quote.Fields{"candidates": candidates})
-	var fixed, free int64
-	if err := p.db.Scan(ctx, query, &fixed, &free); err != nil {
-		return err
-	}
-
-	fitting := min(max(t.NewRows, fixed+free*4/5), fixed+free*5/4)
-	change := max(fitting-t.NewRows, t.NewRows-fitting)
-	switch {
-	case change == 0:
-	case t.expiresByAge && fitting > 0 && fitting <= t.Target: // the survivors make up the difference
-		t.NewRows = fitting
-	case t.subject.foreignKey == t.inheritance(),
-		!p.opts.ExactTargets && fitting > 0 && float64(change) <= maxAdjustment*float64(t.Target):
-		t.NewRows = fitting
-		t.CountFollows = t.subject.parent.Table
-	}
-	return nil
 }

@@ -31,6 +31,7 @@ type table struct {
 
 	planName, stageName, moveName, heirsName string // support objects
 
+	hasChildren           bool // the new rows of some table can refer to its new rows
 	failed                bool // new rows could not be generated
 	fanOuts, finalFanOuts []fanOut
 	lost                  int64 // new rows dropped because of key collisions
@@ -54,7 +55,7 @@ type foreignKey struct {
 	shared []string // columns shared with another reference
 	frozen bool     // new rows keep the donor's parent
 
-	standIns string // a support table that extends the parent's plan to more periods, or ""
+	standIns string // a support table that replaces the parent's plan, or ""
 }
 
 // plannedSchema is the schema with the plans of its tables.

@@ -1,6 +1,7 @@
 package generate
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -59,7 +60,7 @@ func (p *planner) countNewRows(t *table) {
 		t.NewRows = max(t.NewRows, 1) // fitCount finds the number
 	}
 	if t.NewRows == 0 && t.Time == nil && !t.Expires() && !p.opts.ExactTargets {
-		t.followPolymorphicParents()
+		t.followUndeclaredParents()
 	}
 
 	switch {
@@ -73,13 +74,33 @@ func (p *planner) countNewRows(t *table) {
 	}
 }
 
+// followUndeclaredParents grows a table that has rows for all of its parents, such as a search index. The forecast does not
+// know these references.
+func (t *table) followUndeclaredParents() {
+	refs := dataset.Filter(t.fks, func(f *foreignKey) bool { return f.Tag != "" })
+	if len(refs) == 0 {
+		refs = dataset.Filter(t.fks, func(f *foreignKey) bool { return f.Inferred && f.parent != t && t.Column(f.Columns[0]).NotNull })
+		slices.SortStableFunc(refs, func(x, y *foreignKey) int { return cmp.Compare(y.parent.Rows, x.parent.Rows) })
+		refs = refs[:min(1, len(refs))]
+	}
+
+	var parents, added int64
+	for _, f := range refs {
+		parents += f.parent.Rows
+		added += f.parent.NewRows
+	}
+	if added > 0 && ratio(t.Rows, parents) >= inspect.MatchThreshold {
+		t.NewRows = int64(ratio(t.Rows, parents) * float64(added))
+		t.CountFollows = dataset.Find(refs, func(f *foreignKey) bool { return f.parent.NewRows > 0 }).parent.Table
+	}
+}
+
 // growOwnParents grows the tables of which each row needs a row to itself, such as its settings. Such a table often has no
 // creation time, and the forecast then does not know that it grows.
 func (p *planner) growOwnParents(t *table) {
 	for _, f := range t.fks {
 		parent := f.parent
-		isUnique := slices.ContainsFunc(t.keys, func(k *key) bool { return slices.Equal(k.Columns, f.Columns) && k.Predicate == "" })
-		isOwn := isUnique && f.IsPlain() && t.Column(f.Columns[0]).NotNull && ratio(t.Rows, parent.Rows) >= inspect.MatchThreshold
+		isOwn := t.IsUnique(f.Columns...) && f.IsPlain() && t.Column(f.Columns[0]).NotNull && ratio(t.Rows, parent.Rows) >= inspect.MatchThreshold
 		mayGrow := parent.NewRows == 0 && parent.Time == nil && !parent.Moved && len(parent.Exclusions) == 0
 		if isOwn && mayGrow && t.NewRows > 0 && !p.opts.ExactTargets {
 			parent.NewRows = t.NewRows

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/sql/references"
 	"foreshadow/sql/types"
 )
 
@@ -80,13 +81,12 @@ func (p keyPlanner) planKey(ctx context.Context, t *table, k *key) error {
 	})
 
 	slices.SortStableFunc(own, func(x, y string) int { return preference(t.Column(x)) - preference(t.Column(y)) })
-	var c *dataset.Column
 	var alone bool // the column is unique even without a constraint
-	if len(own) > 0 {
-		c = t.Column(own[0])
+	c, err := p.chooseRenewed(ctx, t, own)
+	if err != nil {
+		return err
 	}
 	if c != nil && (dated || (len(refs) > 0 && numeric(c) && c.Base != types.Date)) {
-		var err error
 		if alone, err = p.distinct(ctx, t, c, 2); err != nil {
 			return err
 		}
@@ -116,6 +116,23 @@ func (p keyPlanner) planKey(ctx context.Context, t *table, k *key) error {
 		})
 	}
 	return nil
+}
+
+// chooseRenewed returns the first of a key's columns that can get new values, or nil. It passes over a column such as org_id
+// that only groups the rows, which its name suggests and its repeated values confirm.
+func (p keyPlanner) chooseRenewed(ctx context.Context, t *table, names []string) (*dataset.Column, error) {
+	for i, name := range names {
+		c := t.Column(name)
+		if i == len(names)-1 || references.Noun(name) == "" {
+			return c, nil
+		}
+		var isGroup bool
+		err := p.db.Scanf(ctx, &isGroup, "SELECT 2 * count(DISTINCT %s) < count(%s) FROM %s", c, c, t.SmallSample())
+		if !isGroup || err != nil {
+			return c, err
+		}
+	}
+	return nil, nil
 }
 
 func storesMicroseconds(c *dataset.Column) bool {

@@ -24,17 +24,20 @@ func (t *table) recordAgedColumns() {
 // update gives a table's rows their values at the horizon. If that violates a constraint, it retries without the new
 // states, because the schema may tie them to other columns.
 func (g *Generator) update(ctx context.Context, t *table) error {
-	values := maps.Clone(t.updates)
 	timesChange := func(d *dataset.Derived) bool { return d.Via != nil || g.schema.plans[d.Child].updated() }
-	joins := t.recompute(values, timesChange) + t.ageJoin
+	apply := func(aged map[*dataset.Column]string, consequence string) (bool, error) {
+		values := maps.Clone(t.updates)
+		maps.Copy(values, aged)
+		joins := t.recompute(values, timesChange) + t.ageJoin
+		return g.db.Update(ctx, t.Table, values, joins, consequence)
+	}
+
 	if len(t.aged) > 0 {
-		all := maps.Clone(t.aged)
-		maps.Copy(all, values)
-		if done, err := g.db.Update(ctx, t.Table, all, joins, "pending rows keep their state"); done || err != nil {
+		if done, err := apply(t.aged, "pending rows keep their state"); done || err != nil {
 			return err
 		}
 	}
-	done, err := g.db.Update(ctx, t.Table, values, joins, "derived columns and times of the last change are not updated")
+	done, err := apply(nil, "derived columns and times of the last change are not updated")
 	if !done && len(t.Derived) > 0 {
 		g.db.Report.BreakRule(t.Label(), t.Derived[0].Column.Name, "no longer summarizes "+t.Derived[0].Child.Label())
 	}

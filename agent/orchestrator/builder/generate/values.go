@@ -97,6 +97,9 @@ func (r copies) newTime(c *dataset.Column) string {
 	distance := `d."fs$shift"`
 	if t.staggered {
 		distance = `(d."fs$shift" + d."fs$u" * interval '1 microsecond')`
+	} else if t.isSeries() { // rounded times stay rounded
+		distance = fmt.Sprintf(`(d."fs$shift" + d."fs$u" * (d.%s <> date_trunc('second', d.%s))::integer * interval '1 microsecond')`,
+			t.Time, t.Time)
 	}
 
 	moved := fmt.Sprintf("(%s + %s)::%s", own, distance, c.TypeName)
@@ -119,6 +122,11 @@ func (r copies) newTime(c *dataset.Column) string {
 		moved = fmt.Sprintf("least(%s, %s)", moved, limit)
 	}
 	return fmt.Sprintf("CASE WHEN %s THEN %s ELSE %s END", moves, moved, own)
+}
+
+// isSeries reports whether a table's rows stand alone, like measurements, so that only their times can tell them apart.
+func (t *table) isSeries() bool {
+	return t.HasCreationTime() && storesMicroseconds(t.Time) && t.owners == nil && !t.hasChildren
 }
 
 // from returns the FROM item d of the new rows, ordered by row number. It has the columns of the donors query, the copy

@@ -64,10 +64,7 @@ func (in Inspector) summarizingReferences(child *dataset.Table) []*dataset.Forei
 	all := dataset.Filter(child.ForeignKeys, func(f *dataset.ForeignKey) bool { return !child.PointsToChild(f) })
 	for _, f := range dataset.Filter(all, (*dataset.ForeignKey).IsPlain) {
 		for extension, g := range in.Schema.ReferencesTo(f.Parent) {
-			isUnique := slices.ContainsFunc(extension.Keys, func(k *dataset.Key) bool {
-				return slices.Equal(k.Columns, g.Columns) && k.Predicate == ""
-			})
-			if extension != child && extension.Rows > 0 && g.IsPlain() && isUnique && slices.Equal(g.RefColumns, f.RefColumns) {
+			if extension != child && extension.Rows > 0 && g.IsPlain() && extension.IsUnique(g.Columns...) && slices.Equal(g.RefColumns, f.RefColumns) {
 				all = append(all, &dataset.ForeignKey{Name: f.Name, Parent: extension, Columns: f.Columns, RefColumns: g.Columns})
 			}
 		}

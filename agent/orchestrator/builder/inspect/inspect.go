@@ -62,7 +62,14 @@ func (in Inspector) Inspect(ctx context.Context) error {
 	in.names = referable(in.Schema)
 	in.keyNames = byKeyName(in.Schema)
 	filled := dataset.Filter(in.Schema.Tables, func(t *dataset.Table) bool { return t.Rows > 0 })
-	if err := in.DB.EachTable(ctx, filled, in.job(filled, Inspector.inferReferences, Inspector.readColumns)); err != nil {
+	if err := in.DB.EachTable(ctx, filled, in.job(filled, Inspector.inferReferences)); err != nil {
+		return err
+	}
+
+	if err := in.inferByValues(ctx, filled); err != nil {
+		return err
+	}
+	if err := in.DB.EachTable(ctx, filled, in.job(filled, Inspector.readColumns)); err != nil {
 		return err
 	}
 

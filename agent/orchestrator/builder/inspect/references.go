@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"strings"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
@@ -29,16 +30,23 @@ func referable(sh *dataset.Schema) tableNames {
 // byKeyName returns the tables whose key has a distinctive name, such as event_id. Other tables use that name for references.
 func byKeyName(sh *dataset.Schema) map[[2]string]*dataset.Table {
 	tables := map[[2]string]*dataset.Table{}
+	numbered := map[[2]string]int{}
 	for _, t := range sh.Tables {
 		k := t.Identifier()
 		if k == nil || t.Rows == 0 || t.Reference(k.Name) != nil || !strings.HasSuffix(strings.ToLower(k.Name), "id") {
 			continue
 		}
 		name := [2]string{t.Schema, k.Name}
+		if k.IsInteger() {
+			numbered[name]++
+		}
 		if other := tables[name]; len(k.Name) > len("uuid") && (other == nil || t.Rows > other.Rows) {
 			tables[name] = t
 		}
 	}
+
+	// A name such as record_id is a convention. Serial numbers of different tables match by chance.
+	maps.DeleteFunc(tables, func(name [2]string, _ *dataset.Table) bool { return numbered[name] > 2 })
 	return tables
 }
 
@@ -47,26 +55,32 @@ func byKeyName(sh *dataset.Schema) map[[2]string]*dataset.Table {
 func (in Inspector) inferReferences(ctx context.Context, t *dataset.Table) error {
 	for _, c := range t.Columns {
 		noun := references.Noun(c.Name)
-		if c.Name == "object_pk" { // also common in Django
+		switch c.Name {
+		case "object_pk": // also common in Django
 			noun = "object"
+		case "item": // in Directus
+			noun = "item"
 		}
 		namesake := in.keyNames[[2]string{t.Schema, c.Name}]
 		if noun == "" && namesake == nil || c.Generated || t.Reference(c.Name) != nil {
 			continue
 		}
 
-		guesses, err := in.polymorphic(ctx, t, noun)
+		app, _, _ := strings.Cut(t.Name, "_") // Django prefixes the tables of an application
+		parent := cmp.Or(in.names.Parent(t.Schema, t.Name, noun), in.names.Find(t.Schema, app+"_"+noun), namesake)
+		guesses, err := in.polymorphic(ctx, t, noun, parent == nil && c != t.Identifier() && references.NamesAnyRow(noun))
 		if err != nil {
 			return err
 		}
 		if guesses == nil {
-			app, _, _ := strings.Cut(t.Name, "_") // Django prefixes the tables of an application
-			parent := cmp.Or(in.names.Parent(t.Schema, t.Name, noun), in.names.Find(t.Schema, app+"_"+noun), namesake)
 			guesses = []*dataset.ForeignKey{{Parent: parent}}
 		}
 		for _, f := range guesses {
 			f.OnlyTag = len(guesses) == 1
-			if err := in.confirm(ctx, t, c, f); err != nil {
+			if f.Parent == nil {
+				continue
+			}
+			if err := in.confirm(ctx, t, c, f.Parent.Identifier(), f); err != nil {
 				return err
 			}
 		}
@@ -112,12 +126,14 @@ func (in Inspector) inferPointers(ctx context.Context, t *dataset.Table) error {
 }
 
 // polymorphic returns a reference for each table that a type column names: noun_type in Rails and Laravel, and
-// content_type_id in Django. It returns nil if the table has no such column.
-func (in Inspector) polymorphic(ctx context.Context, t *dataset.Table, noun string) ([]*dataset.ForeignKey, error) {
+// content_type_id in Django. If the noun could name any row, a column such as table_name or
+// collection will do too. It returns nil if the table has no such column.
+func (in Inspector) polymorphic(ctx context.Context, t *dataset.Table, noun string, namesAnyRow bool) ([]*dataset.ForeignKey, error) {
 	var tag, query string
 	for _, c := range t.Columns {
 		f := t.Reference(c.Name)
-		if references.IsTypeColumn(c.Name, noun) && (c.IsText() || c.Enum) {
+		namesTable := references.IsTypeColumn(c.Name, noun) || namesAnyRow && tag == "" && references.MayHoldTableName(c.Name)
+		if namesTable && (c.IsText() || c.Enum) {
 			tag = c.Name
 			query = fmt.Sprintf("SELECT DISTINCT %s::text, %s::text FROM %s WHERE %s IS NOT NULL", c, c, t.Sample(), c)
 		} else if c == contentType(t, noun) {
@@ -159,13 +175,8 @@ func contentType(t *dataset.Table, noun string) *dataset.Column {
 	return nil
 }
 
-// confirm adds a guessed reference if at least 90% of its values are keys of the parent.
-func (in Inspector) confirm(ctx context.Context, t *dataset.Table, c *dataset.Column, f *dataset.ForeignKey) error {
-	if f.Parent == nil {
-		return nil
-	}
-
-	k := f.Parent.Identifier()
+// confirm adds a guessed reference from c to k if at least 90% of its values are keys of the parent.
+func (in Inspector) confirm(ctx context.Context, t *dataset.Table, c, k *dataset.Column, f *dataset.ForeignKey) error {
 	f.AsText = c.Is(types.Text, types.Varchar) && (k.IsInteger() || k.Is(types.UUID))
 	sameType := k.Base == c.Base || (k.IsInteger() && c.IsInteger()) || (k.IsText() && c.IsText())
 	canHoldKey := sameType || f.AsText

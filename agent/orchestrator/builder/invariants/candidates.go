@@ -56,9 +56,10 @@ func mayRepair(t *dataset.Table, c *dataset.Column, secured bool) bool {
 }
 
 // referenceRules returns the candidates between a row and the row that it refers to.
-func referenceRules(t *dataset.Table, f *dataset.ForeignKey, secured bool) *group {
+func referenceRules(sh *dataset.Schema, t *dataset.Table, f *dataset.ForeignKey) *group {
+	secured := sh.Secured
 	parent := f.Parent
-	g := &group{table: t, related: parent, on: f.On("p", "t")}
+	g := newJoinedGroup(t, parent, f.On("p", "t"))
 	if f.Period {
 		return g
 	}
@@ -75,15 +76,16 @@ func referenceRules(t *dataset.Table, f *dataset.ForeignKey, secured bool) *grou
 			if slices.Contains(f.Columns, c.Name) || !mayBeCopy(t, c, parent, other) {
 				continue
 			}
-			r := &rule{column: c, varies: true, isAged: c.Aged || other.Aged, repairsAll: c.Aged || other.Aged,
+			r := &rule{column: c, varies: "t." + c.Ident(), isAged: c.Aged || other.Aged, repairsAll: c.Aged || other.Aged,
 				text:  fmt.Sprintf("equals %s of the row of %s in %s", other.Name, parent.Label(), reference.Name),
 				holds: fmt.Sprintf("CASE WHEN %s THEN %s IS NOT DISTINCT FROM %s END", exists, comparable(c, "t"), comparable(other, "p"))}
-			if mayRepair(t, c, secured) || mayRedirect(t, c, secured) {
+			if mayRepair(t, c, secured) || mayRedirect(t, c, secured) || mayRename(sh, t, c) {
 				r.repair = fmt.Sprintf("p.%s::text::%s", other, c.TypeName)
 			}
-			if t.Reference(c.Name) != nil && mayRedirect(t, reference, secured) && canRepoint(t, f) {
-				r.repoint = f
-				r.shared = other
+			own := t.Reference(c.Name)
+			last := parent.Reference(other.Name)
+			if own != nil && last != nil && own.IsPlain() && last.IsPlain() && canRepoint(t, f, secured) {
+				r.repoint = &dataset.Meeting{First: dataset.Path{Last: own}, Second: dataset.Path{Via: f, Last: last}}
 			}
 			g.rules = append(g.rules, r)
 		}
@@ -100,11 +102,26 @@ func referenceRules(t *dataset.Table, f *dataset.ForeignKey, secured bool) *grou
 	return g
 }
 
-// canRepoint reports whether a row can be given another parent without forming a cycle. Within one table, that needs keys
-// that rise with time.
-func canRepoint(t *dataset.Table, f *dataset.ForeignKey) bool {
+// meetingRule returns the candidate that two parents of a row belong to the same row of a third table. The repair changes the
+// reference to the smaller parent table, because the larger one usually owns the row.
+func meetingRule(t *dataset.Table, m dataset.Meeting, secured bool) *group {
+	if m.Second.Via.Parent.Rows > m.First.Via.Parent.Rows {
+		m = dataset.Meeting{First: m.Second, Second: m.First}
+	}
+	f := m.Second.Via
+	r := &rule{column: t.Column(f.Columns[0]), holds: m.First.Key("q") + " = " + m.Second.Key("p"), varies: m.First.Key("q"),
+		text: fmt.Sprintf("leads to the same row of %s as %s", m.Table().Label(), m.First.Via.Columns[0])}
+	if canRepoint(t, f, secured) {
+		r.repoint = &m
+	}
+	return &group{table: t, related: f.Parent, joins: m.First.Join("q") + m.Second.Join("p"), rules: []*rule{r}}
+}
+
+// canRepoint reports whether a row can be given another parent. Within one table, that needs keys that rise with time, or
+// the rows could form a cycle.
+func canRepoint(t *dataset.Table, f *dataset.ForeignKey, secured bool) bool {
 	key := f.Referenced(f.Columns[0])
-	return f.Parent != t || key.IsInteger() || key.Form.Clock != nil
+	return mayRedirect(t, t.Column(f.Columns[0]), secured) && (f.Parent != t || key.IsInteger() || key.Form.Clock != nil)
 }
 
 // comparable returns SQL for a column's value in a type that has an equality operator.
@@ -134,6 +151,12 @@ func mayBeCopy(t *dataset.Table, c *dataset.Column, parent *dataset.Table, other
 	name := strings.ToLower(c.Name)
 	otherName := strings.ToLower(other.Name)
 	return strings.HasSuffix(name, otherName) || strings.HasSuffix(otherName, name)
+}
+
+// mayRename reports whether a text can take another value although it is in a key, because no reference depends on it.
+func mayRename(sh *dataset.Schema, t *dataset.Table, c *dataset.Column) bool {
+	isFree := !c.Generated && t.Reference(c.Name) == nil && !sh.IsReferenced(t, c) && !strings.Contains(t.PartitionKey, c.Name)
+	return c.IsText() && isFree && !sh.Secured && !c.InView
 }
 
 // mayRedirect reports whether a reference can take another parent without affecting a second reference, a parent's summary

@@ -135,12 +135,12 @@ func mayAdvance(c *dataset.Column, secured bool) bool {
 
 // group returns the rule that each row's number has been taken from the counter.
 func (c *counter) group() *group {
-	return &group{table: c.table, related: c.holder, on: c.on, rules: []*rule{{
+	return newJoinedGroup(c.table, c.holder, c.on, &rule{
 		column: c.number,
 		text:   fmt.Sprintf("stays behind the counter %s.%s", c.holder.Label(), c.column.Name),
 		holds: fmt.Sprintf("CASE WHEN %s IS NOT NULL THEN (t.%s::bigint + %d <= p.%s) IS TRUE END", c.scope.Row("t"),
 			c.number, c.offset, c.column),
-	}}}
+	})
 }
 
 // advanceCounters moves all counters past the numbers of the new rows.

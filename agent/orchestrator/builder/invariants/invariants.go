@@ -3,9 +3,11 @@
 package invariants
 
 import (
+	"cmp"
 	"context"
 	"embed"
 	"fmt"
+	"slices"
 	"strings"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
@@ -24,15 +26,13 @@ type rule struct {
 	column *dataset.Column
 	text   string // continues a sentence about the column, such as "is at or after created_at"
 	holds  string // SQL; NULL if the rule does not apply to the row
-	varies bool   // the rule counts only if the column has several values
+	varies string // SQL for a value; if set, the rule counts only if the rows differ in it
 	isAged bool   // existing rows can break the rule too
 
 	repair     string // SQL for a value that satisfies the rule, or ""
 	repairsAll bool   // the repair may change existing rows
 
-	// If repoint is set, the row can instead refer to another row p, whose column shared has the right value.
-	repoint *dataset.ForeignKey
-	shared  *dataset.Column
+	repoint *dataset.Meeting // if set, the row can instead take another parent on the second path
 
 	evidence     int64 // the number of real rows that obey it
 	repairedRows int64 // the violations before the last repair
@@ -43,6 +43,7 @@ type group struct {
 	table   *dataset.Table
 	related *dataset.Table // may be nil
 	on      string         // the condition that joins the rows t and p
+	joins   string         // all joins of the row t
 	rules   []*rule
 
 	isSampled bool // the table had more real rows than were examined
@@ -64,21 +65,21 @@ type tableRules struct {
 	counters []*counter
 }
 
-// Find examines the real rows of the tables that will change. It must run after their growth has been planned.
-func (c *Checker) Find(ctx context.Context) error {
-	for _, t := range c.Schema.ParentsFirst() {
-		if t.Rows >= inspect.MinRows {
-			c.tables = append(c.tables, &tableRules{table: t})
-		}
-	}
+// FindJobs returns the jobs that examine the real rows. Each must run after the growth of its tables has been planned.
+func (c *Checker) FindJobs() (jobs []dataset.Job) {
+	for _, t := range dataset.Filter(c.Schema.ParentsFirst(), func(t *dataset.Table) bool { return t.Rows >= inspect.MinRows }) {
+		own := &tableRules{table: t}
+		c.tables = append(c.tables, own)
 
-	return c.DB.RunParallel(ctx, len(c.tables), func(ctx context.Context, db *dataset.Session, i int) error {
-		own := c.tables[i]
-		if err := c.findRules(ctx, db, own); err != nil {
-			return fmt.Errorf("find the rules of %s: %w", own.table.Label(), err)
-		}
-		return nil
-	})
+		job := dataset.TableJob(t, func(ctx context.Context, db *dataset.Session) error {
+			if err := c.findRules(ctx, db, own); err != nil {
+				return fmt.Errorf("find the rules of %s: %w", t.Label(), err)
+			}
+			return nil
+		})
+		jobs = append(jobs, dataset.Job{Reads: append(job.Reads, t), Run: job.Run})
+	}
+	return jobs
 }
 
 func (c *Checker) findRules(ctx context.Context, db *dataset.Session, own *tableRules) (err error) {
@@ -90,8 +91,18 @@ func (c *Checker) findRules(ctx context.Context, db *dataset.Session, own *table
 
 	var candidates []*group
 	for _, f := range t.ForeignKeys {
-		candidates = append(candidates, referenceRules(t, f, c.Schema.Secured))
+		candidates = append(candidates, referenceRules(c.Schema, t, f))
 	}
+	for _, m := range t.MeetingPaths() {
+		if m.First.Via != nil {
+			candidates = append(candidates, meetingRule(t, m, c.Schema.Secured))
+		}
+	}
+	ofStates, err := stateRules(ctx, db, c.Schema, t)
+	if err := db.Tolerate(t, err); err != nil {
+		return err
+	}
+	candidates = append(candidates, ofStates...)
 	for _, counter := range own.counters {
 		if mayAdvance(counter.column, c.Schema.Secured) {
 			candidates = append(candidates, counter.group())
@@ -114,6 +125,11 @@ func (c *Checker) findRules(ctx context.Context, db *dataset.Session, own *table
 	return nil
 }
 
+// newJoinedGroup returns a group of rules between the rows t and the related rows p.
+func newJoinedGroup(t, related *dataset.Table, on string, rules ...*rule) *group {
+	return &group{table: t, related: related, on: on, joins: fmt.Sprintf(" LEFT JOIN %s p ON %s", related, on), rules: rules}
+}
+
 // maxRules keeps a query on a wide table within PostgreSQL's limits.
 const maxRules = 300
 
@@ -124,15 +140,16 @@ func (g *group) keepObeyed(ctx context.Context, db *dataset.Session) error {
 		return nil
 	}
 
-	evidence := quote.List(g.rules, func(r *rule) string {
-		isRule := "bool_and(" + r.holds + ")"
-		if r.varies {
-			isRule += fmt.Sprintf(` AND min(t.%s::text COLLATE "C") < max(t.%s::text COLLATE "C")`, r.column, r.column)
-		}
-		return fmt.Sprintf("CASE WHEN %s THEN count(%s) ELSE 0 END", isRule, r.holds)
-	})
+	var conditions, evidence []string
+	for i, r := range g.rules {
+		conditions = append(conditions, fmt.Sprintf(`%s AS holds%d, (%s)::text COLLATE "C" AS varies%d`, r.holds, i, cmp.Or(r.varies, "NULL"), i))
+		evidence = append(evidence, quote.Fill(`CASE WHEN bool_and(holds{i}) AND (min(varies{i}) = max(varies{i})) IS NOT true
+			THEN count(holds{i}) ELSE 0 END`, quote.Fields{"i": i}))
+	}
 	var counts []int64
-	if err := db.Scanf(ctx, &counts, "SELECT ARRAY[%s] FROM %s", evidence, g.sample()); err != nil {
+	err := db.Scanf(ctx, &counts, "SELECT ARRAY[%s] FROM (SELECT %s FROM %s OFFSET 0) s", strings.Join(evidence, ", "),
+		strings.Join(conditions, ", "), g.sample())
+	if err != nil {
 		return err
 	}
 
@@ -145,12 +162,7 @@ func (g *group) keepObeyed(ctx context.Context, db *dataset.Session) error {
 }
 
 // sample returns the FROM item of the rows that are examined.
-func (g *group) sample() string {
-	if g.related == nil {
-		return g.table.SmallSample()
-	}
-	return fmt.Sprintf("%s LEFT JOIN %s p ON %s", g.table.SmallSample(), g.related, g.on)
-}
+func (g *group) sample() string { return g.table.SmallSample() + g.joins }
 
 // Check repairs the rules that the generated rows break, and reports those that remain broken.
 func (c *Checker) Check(ctx context.Context) error {
@@ -243,13 +255,20 @@ type violation struct {
 const chanceViolations = 5
 
 func (g *group) findBroken(ctx context.Context, db *dataset.Session) error {
-	var counts []string
-	for _, r := range g.rules {
-		counts = append(counts, fmt.Sprintf("count(*) FILTER (WHERE %s AND NOT (%s)), count(%s) FILTER (WHERE %s)",
-			g.mayBreak(r), r.holds, r.holds, g.mayBreak(r)))
+	var conditions, counts []string
+	for i, r := range g.rules {
+		conditions = append(conditions, fmt.Sprintf("CASE WHEN %s THEN %s END AS holds%d", g.mayBreak(r), r.holds, i))
+		counts = append(counts, fmt.Sprintf("count(*) FILTER (WHERE NOT holds%d), count(holds%d)", i, i))
 	}
+	isExamined := "true"
+	if !slices.ContainsFunc(g.rules, func(r *rule) bool { return r.isAged }) {
+		isExamined = g.table.IsNew("t")
+	}
+
 	var found []int64
-	if err := db.Scanf(ctx, &found, "SELECT ARRAY[%s] FROM %s", strings.Join(counts, ", "), g.sample()); err != nil {
+	err := db.Scanf(ctx, &found, "SELECT ARRAY[%s] FROM (SELECT %s FROM %s WHERE %s OFFSET 0) s", strings.Join(counts, ", "),
+		strings.Join(conditions, ", "), g.sample(), isExamined)
+	if err != nil {
 		return err
 	}
 
@@ -278,21 +297,22 @@ func (g *group) mayBreak(r *rule) string {
 // repairs returns the statements that repair a rule, the preferred one first.
 func (g *group) repairs(r *rule) (statements []string) {
 	isBroken := fmt.Sprintf("(%t OR %s) AND NOT (%s)", r.repairsAll, g.table.IsNew("t"), r.holds)
-	if f := r.repoint; f != nil {
+	if m := r.repoint; m != nil {
+		f := m.Second.Via
 		order := "DESC"
 		isAllowed := "true"
-		if g.related == g.table { // only the first row of a group cannot form a cycle
+		if f.Parent == g.table { // only the first row of a group cannot form a cycle
 			order = "ASC"
 			isAllowed = "fitting.key < t." + f.KeyIdent()
 		}
 		statements = append(statements, quote.Fill(sqlFile("repoint"), quote.Fields{
 			"table":      g.table,
 			"reference":  f.ColumnIdent(),
-			"related":    g.related,
+			"parent":     f.Parent,
 			"key":        f.KeyIdent(),
-			"on":         g.on,
-			"column":     r.column,
-			"other":      r.shared,
+			"joins":      g.joins,
+			"wanted":     m.First.Key("q"),
+			"shared":     m.Second.Last.ColumnIdent(),
 			"order":      order,
 			"is_allowed": isAllowed,
 			"is_broken":  isBroken,

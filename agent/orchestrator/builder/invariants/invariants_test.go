@@ -22,6 +22,7 @@ var bookkeeping = map[string]string{
 		AND (SELECT max(stars) = 6 FROM projects) AND (SELECT max(value) = 0 FROM last_numbers WHERE usage = 'releases')`,
 	"numbers have no gaps": "SELECT bool_and(whole) FROM (SELECT max(number) = count(*) AS whole FROM reviews GROUP BY project_id) s",
 	"copies agree":         "SELECT bool_and(project_slug = slug) FROM issues JOIN projects p ON p.id = project_id",
+	"copies in keys agree": "SELECT bool_and(m.slug = p.slug) FROM mirrors m JOIN projects p ON p.id = project_id",
 	"issues follow their project": `SELECT bool_and(i.created_at >= p.created_at) FROM issues i
 		JOIN projects p ON p.id = project_id`,
 	"runs point to their newest state": `SELECT bool_and(((s.id, s.type) = (state_id, state_type)) IS TRUE) FROM runs r
@@ -54,7 +55,7 @@ func TestBookkeepingStaysTrueOrIsReported(t *testing.T) {
 	for _, d := range report.Differences.Of(difference.BrokenRule, difference.NotGrown) {
 		broken = append(broken, d.Subject())
 	}
-	want := []string{"column public.pages.published", "column public.mirrors.slug", "column public.mirrors.code"}
+	want := []string{"column public.pages.published", "column public.mirrors.code"}
 	if !slices.Equal(broken, want) {
 		t.Errorf("broken rules = %v, want %v; the report is %v", broken, want, report.Rows)
 	}

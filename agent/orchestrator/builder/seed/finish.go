@@ -56,15 +56,15 @@ func (f *finisher) finish(ctx context.Context) error {
 
 // analyze vacuums and analyzes tables and materialized views. The catalogs are left to autovacuum.
 func (f *finisher) analyze(ctx context.Context) error {
-	var tables []string // largest first
-	var path string     // index functions may depend on it
+	var tables, labels []string // largest first
+	var path string             // index functions may depend on it
 	if err := f.db.Admin.QueryRow(ctx, "SHOW search_path").Scan(&path); err != nil {
 		return err
 	}
 	if _, err := f.db.Admin.Exec(ctx, "SET search_path = pg_catalog, pg_temp"); err != nil {
 		return err
 	}
-	if err := f.db.Admin.QueryRow(ctx, sqlFile("largest_first")).Scan(&tables); err != nil {
+	if err := f.db.Admin.QueryRow(ctx, sqlFile("largest_first")).Scan(&tables, &labels); err != nil {
 		return err
 	}
 
@@ -76,22 +76,39 @@ func (f *finisher) analyze(ctx context.Context) error {
 
 	// Each VACUUM statement ends with a scan of pg_class, so in a large schema one statement handles many tables.
 	batches := make([][]string, min(len(tables), 32))
+	writes := make([][]any, len(batches))
 	for i, name := range tables {
 		batches[i%len(batches)] = append(batches[i%len(batches)], name)
+		writes[i%len(batches)] = append(writes[i%len(batches)], labels[i])
 	}
 
-	const vacuum = "VACUUM (FREEZE, ANALYZE) "
-	return f.db.RunParallel(ctx, len(batches), func(ctx context.Context, db *dataset.Session, i int) error {
-		if _, err := db.Admin.Exec(ctx, vacuum+strings.Join(batches[i], ", ")); err == nil {
-			return nil
+	// The largest tables take longest, so they wait only for their own measurements.
+	var jobs []dataset.Job
+	measurements := f.generator.FinalFanOutJobs()
+	for i, batch := range batches {
+		readsBatch := func(job dataset.Job) bool {
+			return slices.ContainsFunc(job.Reads, func(table any) bool { return slices.Contains(writes[i], table) })
 		}
-		for _, name := range batches[i] { // an index function failed
-			if _, err := db.Admin.Exec(ctx, vacuum+name); err != nil {
-				db.Report.Note(name, "no statistics: "+restore.Failure{Err: err}.Reason())
-			}
+		jobs = append(jobs, dataset.Filter(measurements, readsBatch)...)
+		measurements = slices.DeleteFunc(measurements, readsBatch)
+		jobs = append(jobs, dataset.Job{Writes: writes[i], Run: func(ctx context.Context, db *dataset.Session) error {
+			return vacuum(ctx, db, batch)
+		}})
+	}
+	return f.db.RunJobs(ctx, append(jobs, measurements...))
+}
+
+func vacuum(ctx context.Context, db *dataset.Session, tables []string) error {
+	const command = "VACUUM (FREEZE, ANALYZE) "
+	if _, err := db.Admin.Exec(ctx, command+strings.Join(tables, ", ")); err == nil {
+		return nil
+	}
+	for _, name := range tables { // an index function failed
+		if _, err := db.Admin.Exec(ctx, command+name); err != nil {
+			db.Report.Note(name, "no statistics: "+restore.Failure{Err: err}.Reason())
 		}
-		return ctx.Err()
-	})
+	}
+	return ctx.Err()
 }
 
 // setSequences advances each sequence to the highest value in the columns that use it.

@@ -135,6 +135,7 @@ func populate(ctx context.Context, db *dataset.Session, sh *dataset.Schema, o Op
 	}
 
 	rows := generate.New(db, sh, generate.Options{Projection: o.Projection, LoadPast: load.loadPast})
+	plan := func(ctx context.Context) error { return rows.Plan(ctx, rules.FindJobs()) }
 	grow := func(ctx context.Context) error { // tables with excluded columns get their indexes with their placeholders
 		isComplete := func(t *dataset.Table) bool { return !t.HasExcluded }
 		return db.RunJobs(ctx, append(rows.GrowthJobs(), indexes.indexJobs(isComplete)...))
@@ -144,10 +145,10 @@ func populate(ctx context.Context, db *dataset.Session, sh *dataset.Schema, o Op
 		// Prepare the existing rows.
 		rows.Rewind, rows.SetTargets, space.sort, space.spread, rows.TurnOver, rows.Shrink,
 		// Add the new rows.
-		rows.Plan, rules.Find, constraints.start, grow, placeholders.Fill, space.spreadFilled,
+		plan, constraints.start, grow, placeholders.Fill, space.spreadFilled,
 		// Validation may delete new rows, so the values that depend on them are written afterward.
 		constraints.validate, partitions.drop, rows.LinkRevisions, rules.Check, rows.NumberNested, rows.CountChildren,
-		rows.MeasureFinalFanOuts, constraints.refresh, end.finish)
+		constraints.refresh, end.finish)
 }
 
 func runInOrder(ctx context.Context, steps ...func(context.Context) error) error {

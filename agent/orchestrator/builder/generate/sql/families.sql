@@ -13,7 +13,7 @@ WITH RECURSIVE edges AS (
   FROM (SELECT root, count(*) AS size FROM members GROUP BY root) s JOIN {plan} c ON c.r = s.root
 )
 SELECT c.r, c.rel, c.tid, c.period, c.shift, c.at, least(c.week, 0) AS week, f.copies::float8 AS owned,
-  c.needed OR u.up IS NOT NULL AS needed{keys}
+  {has_groups} OR c.needed OR u.up IS NOT NULL AS needed{keys}
 FROM {plan} c LEFT JOIN members m ON m.r = c.r LEFT JOIN families f ON f.root = m.root
 LEFT JOIN (SELECT DISTINCT up FROM edges) u ON u.up = c.r
 ORDER BY c.r

@@ -40,7 +40,7 @@ INSERT INTO hooks (body, email, created_at) SELECT jsonb_build_object('ref', 'ev
 
 -- The primary deletes these rows after 15 days.
 CREATE TABLE events (id uuid PRIMARY KEY, created_at timestamptz NOT NULL);
-INSERT INTO events SELECT uuid_of(lpad(to_hex(ms), 12, '0') || hash, '7'), at FROM steps WHERE n > 570;
+INSERT INTO events SELECT uuid_of(lpad(to_hex(ms), 12, '0') || reverse(hash), '7'), at FROM steps WHERE n > 570;
 
 -- This type stands in for pgvector's, which also has casts to and from real[].
 CREATE TYPE vector AS (elements real[]);

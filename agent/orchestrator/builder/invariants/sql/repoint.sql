@@ -1,4 +1,8 @@
 -- Points each row that disagrees with the row that it refers to at a row that it would agree with.
-UPDATE {table} t SET {reference} = fitting.key
-FROM {related} p, (SELECT DISTINCT ON (1) {other} AS shared, {key} AS key FROM {related} ORDER BY 1, 2 {order}) fitting
-WHERE {on} AND {is_broken} AND fitting.shared = t.{column} AND {is_allowed}
+UPDATE {table} target SET {reference} = repaired.key
+FROM (
+  SELECT t.tableoid AS rel, t.ctid AS tid, fitting.key FROM {table} t{joins}
+  JOIN (SELECT DISTINCT ON (1) {shared} AS shared, {key} AS key FROM {parent} ORDER BY 1, 2 {order}) fitting
+    ON fitting.shared = {wanted}
+  WHERE {is_broken} AND {is_allowed}) repaired
+WHERE target.tableoid = repaired.rel AND target.ctid = repaired.tid

@@ -41,7 +41,7 @@ UPDATE pages p SET (published, first_id) = (SELECT max(number), min(id) FROM ver
 ALTER TABLE pages ADD FOREIGN KEY (first_id) REFERENCES versions;
 CREATE VIEW visible AS SELECT v.id FROM versions v JOIN pages p ON p.id = project_id AND number <= published;
 
--- Nothing can repair these: the first column is in a key, and the second is too short to be drawn at random.
+-- The slug is a copy in a key. Nothing can repair the code, which is too short to be drawn at random.
 CREATE TABLE mirrors (id int PRIMARY KEY, project_id int NOT NULL REFERENCES projects, slug text, code text UNIQUE,
   created_at timestamptz NOT NULL, UNIQUE (id, slug));
 INSERT INTO mirrors SELECT 1000 + id, id, slug, 'M' || translate((100 + id)::text, '0123456789', 'abcdefghij'), created_at FROM projects;

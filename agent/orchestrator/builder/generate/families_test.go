@@ -1,0 +1,64 @@
+package generate_test
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/agent/orchestrator/builder/seed"
+	"foreshadow/agent/orchestrator/builder/seed/seedtest"
+	"foreshadow/agent/orchestrator/difference"
+)
+
+// familyRules hold in testdata/families.sql.
+var familyRules = map[string]string{
+	"an order has all its lines": `SELECT count(*) = (SELECT count(*) FROM orders) FROM (SELECT FROM lines GROUP BY order_id
+		HAVING count(*) = max(positions) + 1 AND count(DISTINCT position) = count(*)) s`,
+	"an address belongs to one order": `SELECT count(DISTINCT a) = count(*) AND count(*) = (SELECT count(*) FROM addresses)
+		FROM orders, unnest(ARRAY[billing_id, shipping_id]) a`,
+	"articles are from the order's supplier": `SELECT bool_and(a.supplier_id = o.supplier_id) FROM lines
+		JOIN orders o ON o.id = order_id JOIN articles a ON a.id = article_id`,
+	"columns agree with the state": "SELECT bool_and((status = 'shipped') = is_final AND is_final = (carrier IS NOT NULL)) FROM orders",
+	"bookings balance":             "SELECT bool_and(total = 0) FROM (SELECT sum(amount) AS total FROM entries GROUP BY booking) s",
+	"a receipt has its entry's key": `SELECT bool_and((r.created_at = e.created_at) IS TRUE)
+		FROM receipts r LEFT JOIN entries e USING (id)`,
+	"a remark has its entry's time": `SELECT bool_and((r.created_at = e.created_at) IS TRUE)
+		FROM remarks r LEFT JOIN entries e ON e.id::text = about`,
+	"an order has its activity": "SELECT count(DISTINCT item) = (SELECT count(*) FROM orders) FROM activity",
+	"a shelf has one count a day, with its supplier": `SELECT count(DISTINCT (shelf_id, created_on)) = count(*)
+		AND bool_and(s.supplier_id = c.supplier_id) FROM counts c JOIN shelves s ON s.id = shelf_id`,
+	"labels keep their org":        "SELECT max(org_id) = 4 FROM labels",
+	"readings have distinct times": "SELECT count(DISTINCT created_at) = count(*) FROM readings",
+}
+
+func TestFamiliesAreCopiedWhole(t *testing.T) {
+	t.Parallel()
+	sql, err := os.ReadFile("testdata/families.sql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	source := seedtest.NewSource(t, string(sql))
+	source.Expect(t, source.Database, familyRules)
+
+	// As in a real forecast, each table grows at a slightly different rate.
+	now := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
+	report := source.Build(t.Context(), t, "later", seed.Options{
+		Projection: dataset.Projection{From: now, To: now.AddDate(0, 0, 90), Targets: map[string]int64{
+			"public.suppliers": 81, "public.articles": 239, "public.addresses": 3170, "public.orders": 1620, "public.lines": 3160,
+			"public.parcels": 1480, "public.entries": 3261, "public.receipts": 1600, "public.remarks": 1050, "public.activity": 1590,
+			"public.labels": 1600, "public.readings": 1700, "public.counts": 1900,
+		}},
+	})
+
+	source.Expect(t, "later", familyRules)
+	source.Expect(t, "later", map[string]string{
+		"suppliers grow":         "SELECT count(*) = 81 FROM suppliers",
+		"orders grow":            "SELECT count(*) = 1620 FROM orders",
+		"open orders are recent": "SELECT min(created_at) > '2027-01-15' FROM orders WHERE status = 'open'",
+	})
+	broken := report.Differences.Of(difference.BrokenRule)
+	if len(broken) != 1 || broken[0].Subject() != "column public.orders.status" {
+		t.Errorf("broken rules = %v, want only that shipped orders have parcels", broken)
+	}
+}
