@@ -43,6 +43,7 @@ type Job struct {
 type Progress interface {
 	Enter(phase string)
 	Step(phase string, done, total int64, unit, message string)
+	SetSlowdown(factor float64)
 }
 
 // build is the state of a running Job.

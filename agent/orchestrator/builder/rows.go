@@ -3,6 +3,7 @@ package builder
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
 	"foreshadow/agent/orchestrator/builder/fidelity"
@@ -60,8 +61,15 @@ func (b *build) loadRows(ctx context.Context) (report fidelity.Report, err error
 		return report, err
 	}
 
+	server := &meteredServer{Server: b.server}
+	watchCtx, stopWatching := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() { server.reportCPUWaits(watchCtx, b.Progress) })
+	defer watcher.Wait()
+	defer stopWatching()
+
 	report, err = seed.Build(ctx, seed.Options{
-		Server: b.server, Database: c.Name, SearchPath: b.searchPath, Post: b.post, Relations: relations,
+		Server: server, Database: c.Name, SearchPath: b.searchPath, Post: b.post, Relations: relations,
 		Store: maskStore(b.masker, source.Store, relations), LSN: lsn, Share: c.DataSeed.Share, Counters: measured.counters,
 		Projection: projection, Expected: expected, Deleted: measured.deleted, Storage: measured.storage,
 		RandomSeed: c.DataSeed.RandomSeed, TimedPolicies: b.timedPolicies, LSNAt: source.Store.LSNAt, Excluded: source.Excluded,

@@ -3,6 +3,7 @@ package registry
 import (
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -19,15 +20,19 @@ type Operation struct {
 	StartedAt, UpdatedAt     time.Time
 	Finished                 bool
 	Message                  string
+
+	slowdown float64       // see SetSlowdown; 0 if unknown
+	lost     time.Duration // to waits for a CPU
 }
 
-// ETA estimates the remaining time from the speed so far; ok is false if it is unknown.
+// ETA estimates the remaining time from the speed so far, and from the CPU time that the operation now gets. ok is false if
+// it is unknown.
 func (p Operation) ETA() (left time.Duration, ok bool) {
 	if p.Finished || p.Done <= 0 || p.Total < p.Done {
 		return 0, false
 	}
-	spent := p.UpdatedAt.Sub(p.StartedAt)
-	return time.Duration(float64(spent) * float64(p.Total-p.Done) / float64(p.Done)), true
+	spent := max(0, p.UpdatedAt.Sub(p.StartedAt)-p.lost)
+	return time.Duration(float64(spent) * max(1, p.slowdown) * float64(p.Total-p.Done) / float64(p.Done)), true
 }
 
 // Operations holds the running and recent operations, in memory only.
@@ -42,14 +47,15 @@ type Operations struct {
 // Progress updates one Operation. It is guarded by of.mu.
 type Progress struct {
 	Operation
-	of      *Operations
-	OnPhase func(phase string) // called at the start of each phase; may be nil
+	of         *Operations
+	measuredAt time.Time          // of the slowdown
+	OnPhase    func(phase string) // called at the start of each phase; may be nil
 }
 
 // Begin adds an operation and may drop the oldest finished one.
 func (o *Operations) Begin(kind, object string) *Progress {
 	now := o.Now()
-	op := &Progress{of: o, Operation: Operation{Operation: kind, Object: object, Phase: "starting", StartedAt: now,
+	op := &Progress{of: o, measuredAt: now, Operation: Operation{Operation: kind, Object: object, Phase: "starting", StartedAt: now,
 		UpdatedAt: now}}
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -71,6 +77,20 @@ func (op *Progress) SetMessage(message string) {
 	defer op.of.mu.Unlock()
 	op.Message = message
 	op.UpdatedAt = op.of.Now()
+}
+
+// minReportedSlowdown is above what a build's own processes cause.
+const minReportedSlowdown = 3
+
+// SetSlowdown reports how many times longer the work since the last call took, because it had to wait for a CPU.
+func (op *Progress) SetSlowdown(factor float64) {
+	op.of.mu.Lock()
+	defer op.of.mu.Unlock()
+	now := op.of.Now()
+	op.lost += time.Duration(float64(now.Sub(op.measuredAt)) * (1 - 1/factor))
+	op.slowdown = factor
+	op.measuredAt = now
+	op.UpdatedAt = now
 }
 
 // Step reports the work done in a phase.
@@ -117,6 +137,9 @@ func (o *Operations) List() []Operation {
 	out := make([]Operation, len(o.recent))
 	for i, op := range o.recent {
 		out[i] = op.Operation
+		if op.slowdown >= minReportedSlowdown {
+			out[i].Message = strings.TrimSpace(op.Message + " (waiting for a CPU; see instances.nice)")
+		}
 	}
 	return out
 }
