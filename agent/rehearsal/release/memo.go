@@ -37,6 +37,10 @@ func (s storedRun) reportFor(o workload.Options) *workload.Report {
 	if s.report == nil || s.load.Duration != o.Duration || s.load.Connections != o.Connections {
 		return nil
 	}
+	if judge.HasDeadlock(s.report) { // it would excuse the deadlocks of every later migration
+		return nil
+	}
+
 	changes := ratesOf(o)
 	var total, changed float64
 	for text, rate := range ratesOf(s.load) {

@@ -98,4 +98,9 @@ func TestStoredRunServesOnlySimilarLoads(t *testing.T) {
 			t.Errorf("report for %+v = %+v, want none", other, report)
 		}
 	}
+
+	stored.report.Statements[0].Errors = map[string]int64{"40P01": 1}
+	if report := stored.reportFor(load(read, write)); report != nil {
+		t.Errorf("report of a run with a deadlock = %+v, want none", report)
+	}
 }

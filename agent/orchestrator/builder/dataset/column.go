@@ -121,6 +121,14 @@ func (c *Column) Trait(row string) string {
 	return row + "." + c.Ident() + " IS NOT NULL"
 }
 
+// Comparable returns SQL for a value of the column in a type that has an equality operator.
+func (c *Column) Comparable(value string) string {
+	if c.IsInteger() || c.IsTime() || c.Is(types.UUID, types.Numeric, types.Bool) {
+		return value
+	}
+	return value + `::text COLLATE "C"`
+}
+
 // Hashable returns SQL for the column's value in a row, in a type that can be hashed.
 func (c *Column) Hashable(row string) string {
 	if c.IsInteger() || c.Is(types.UUID) {

@@ -48,7 +48,7 @@ func (s *Session) stageChanges(ctx context.Context, t *Table, columns []*Column,
 	differs := "false"
 	for i, c := range columns {
 		fmt.Fprintf(&pairs, ", t.%s AS old%d, (%s)::%s AS new%d", c, i, values[c], c.TypeName, i)
-		differs += fmt.Sprintf(" OR old%d IS DISTINCT FROM new%d", i, i)
+		differs += fmt.Sprintf(" OR %s IS DISTINCT FROM %s", c.Comparable(fmt.Sprint("old", i)), c.Comparable(fmt.Sprint("new", i)))
 	}
 	tag, err := s.Exec(ctx, quote.Fill(`CREATE UNLOGGED TABLE {changes} AS SELECT * FROM (
 		SELECT * FROM (SELECT t.tableoid AS rel, t.ctid AS tid, {is_new} AS is_new{pairs} FROM {table} t{joins} OFFSET 0) s

@@ -151,8 +151,16 @@ func (p *planner) readTraits(ctx context.Context, t *table, l life) (map[*datase
 // mayInheritParent reports whether a row can take a reference from its model, which may belong to another tenant.
 func (t *table) mayInheritParent(c *dataset.Column) bool {
 	f := t.reference(c.Name)
-	return f != nil && f.IsPlain() && len(f.shared) == 0 && !c.Generated && !t.InKey(c.Name) && !t.PointsToChild(f.ForeignKey) &&
-		f.parent != t && !f.parent.Moved && !f.parent.Expires() && len(t.tenantColumns()) == 0
+	if f == nil || !f.IsPlain() || len(f.shared) > 0 || c.Generated || t.InKey(c.Name) {
+		return false
+	}
+
+	mayShareTenant := len(t.tenantColumns()) > 0 || slices.ContainsFunc(t.MeetingPaths(), func(m dataset.Meeting) bool {
+		return m.First.Via == f.ForeignKey || m.Second.Via == f.ForeignKey
+	})
+	isSummarized := slices.ContainsFunc(f.parent.Derived, func(d *dataset.Derived) bool { return d.Ref == f.ForeignKey })
+	isStable := f.parent != t && !t.PointsToChild(f.ForeignKey) && !f.parent.Moved && !f.parent.Expires()
+	return isStable && !mayShareTenant && !isSummarized
 }
 
 // inheritChanges stores what each heir takes from its models m. Without the history, a row o that is in a final state

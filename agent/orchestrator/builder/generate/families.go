@@ -14,7 +14,7 @@ import (
 )
 
 // A family is a row with the rows that it owns, such as an order with its lines and payments. Most rules of an application
-// relate the rows of one family, so they hold for a copy of the whole family, even if nobody knows them.
+// relate the rows of one family, so they hold for a copy of the whole family, although the generator does not know them.
 
 // To keep families whole, a table may deviate from its projection by these shares of all its rows, and of its new rows.
 const (
@@ -72,13 +72,18 @@ func (p *planner) fitWholeFamilies(ctx context.Context, t *table) error {
 
 	fits := func(free int64) bool {
 		rows := t.fittingCount(fixed, free)
-		isClose := float64(max(rows-t.NewRows, t.NewRows-rows)) <= max(maxGrowthAdjustment*float64(t.NewRows), inspect.MinRows)
+		isClose := max(rows-t.NewRows, t.NewRows-rows) <= t.growthMargin()
 		return (isClose || t.CountFollows != nil) && p.adjustCount(t, rows)
 	}
 	// If nearly all rows follow their owners closely, a copy that comes a whole window later would be out of place.
 	t.skipsLateRows = late > 0 && ratio(fixed, fixed+late) >= inspect.MatchThreshold && fixed >= free && fits(free-late)
 	t.isWhole = t.skipsLateRows || ratio(fixed, fixed+free) >= minFamilyShare && fits(free)
 	return nil
+}
+
+// growthMargin returns by how many rows whole families may change a table's growth.
+func (t *table) growthMargin() int64 {
+	return max(int64(maxGrowthAdjustment*float64(t.NewRows)), inspect.MinRows)
 }
 
 // fittingCount returns the number of new rows that is closest to the projection, if only the free rows can be scaled.

@@ -30,6 +30,9 @@ var familyRules = map[string]string{
 		AND bool_and(s.supplier_id = c.supplier_id) FROM counts c JOIN shelves s ON s.id = shelf_id`,
 	"labels keep their org":        "SELECT max(org_id) = 4 FROM labels",
 	"readings have distinct times": "SELECT count(DISTINCT created_at) = count(*) FROM readings",
+	"rounded times stay rounded":   "SELECT bool_and(hour = date_trunc('hour', hour)) FROM readings",
+	"a trip has its own place":     "SELECT count(DISTINCT origin_id) = count(*) AND bool_and(origin_id = destination_id) FROM trips",
+	"keys keep their shard":        "SELECT bool_and(id >> 12 & 1023 = 5) FROM imports",
 }
 
 func TestFamiliesAreCopiedWhole(t *testing.T) {
@@ -47,13 +50,15 @@ func TestFamiliesAreCopiedWhole(t *testing.T) {
 		Projection: dataset.Projection{From: now, To: now.AddDate(0, 0, 90), Targets: map[string]int64{
 			"public.suppliers": 81, "public.articles": 239, "public.addresses": 3170, "public.orders": 1620, "public.lines": 3160,
 			"public.parcels": 1480, "public.entries": 3261, "public.receipts": 1600, "public.remarks": 1050, "public.activity": 1590,
-			"public.labels": 1600, "public.readings": 1700, "public.counts": 1900,
+			"public.labels": 1600, "public.readings": 1700, "public.counts": 1900, "public.places": 470,
+			"public.trips": 480, "public.payments": 1600, "public.imports": 4200,
 		}},
 	})
 
 	source.Expect(t, "later", familyRules)
 	source.Expect(t, "later", map[string]string{
 		"suppliers grow":         "SELECT count(*) = 81 FROM suppliers",
+		"trips and imports grow": "SELECT count(*) = 480 AND (SELECT count(*) = 4200 FROM imports) FROM trips",
 		"orders grow":            "SELECT count(*) = 1620 FROM orders",
 		"open orders are recent": "SELECT min(created_at) > '2027-01-15' FROM orders WHERE status = 'open'",
 	})

@@ -33,7 +33,8 @@ func (p keyPlanner) readForm(ctx context.Context, t *table, f *uniqueValues, key
 		p.db.Reportf(t, fidelity.CheckRule, "the times inside %s were not moved to the application's clock", f.column.Name)
 	}
 
-	collisions := float64(t.NewRows) * float64(t.Rows+t.NewRows/2) / f.form.Possibilities()
+	newRows := t.NewRows + t.growthMargin() // the final number is not known yet
+	collisions := float64(newRows) * float64(t.Rows+newRows/2) / f.form.Possibilities()
 	if collisions < minExpectedCollisions {
 		return nil
 	}
@@ -44,7 +45,7 @@ func (p keyPlanner) readForm(ctx context.Context, t *table, f *uniqueValues, key
 			"key":      key,
 			"table":    t,
 			"new_key":  f.formedValue("model", "j", "NULL"),
-			"new_rows": t.NewRows,
+			"new_rows": newRows,
 			"length":   cmp.Or(f.form.Tail, keyform.MaxTail),
 		})
 		var areUnused bool
@@ -85,7 +86,9 @@ func (f *uniqueValues) formedValue(v, j, at string) string {
 		}
 		return fmt.Sprintf("(left(%s::text, -%d) || %s)", v, form.Tail, withTicks(form.Clock, tail, ticks))
 	case form.Clock != nil:
-		return fmt.Sprintf("(((%s) << %d) + %d + %s %% %d)", ticks, form.Clock.Bits, form.Clock.Node, j, form.Clock.Counters)
+		// The counter carries into the time, because any number of rows can be created in one tick.
+		return quote.Fill("((({ticks} + {j} / {counters}) << {bits}) + {node} + {j} % {counters})", quote.Fields{
+			"ticks": ticks, "j": j, "counters": form.Clock.Counters, "bits": form.Clock.Bits, "node": form.Clock.Node})
 	}
 	return quote.Fill("({low} + (hashtextextended({seeded}, 0) + 2::numeric ^ 63) % ({high}::numeric - {low} + 1))::bigint",
 		quote.Fields{"seeded": seeded, "low": form.Low, "high": form.High})

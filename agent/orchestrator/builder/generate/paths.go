@@ -201,6 +201,10 @@ func (p *planner) likelyLineages(ctx context.Context, t *table, up *foreignKey) 
 	texts := dataset.Filter(t.Stored(), func(c *dataset.Column) bool {
 		return c.IsText() && !t.paths[c.Name].own && !t.paths[c.Name].above
 	})
+	if len(texts) == 0 {
+		return nil, nil
+	}
+
 	tests := quote.List(texts, func(c *dataset.Column) string {
 		return quote.Fill(`(avg((starts_with(t.{path}::text COLLATE "C", p.{path}::text COLLATE "C")
 			AND length(t.{path}::text) > length(p.{path}::text))::integer) > 0.5) IS TRUE`, quote.Fields{"path": c})

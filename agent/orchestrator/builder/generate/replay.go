@@ -280,12 +280,16 @@ func (t *table) neededCondition(isFirstOfOwner, orIsCurrent string) string {
 // joinOwners returns the joins of a donor t with the plans of its owners.
 func (t *table) joinOwners() string {
 	var joins strings.Builder
+	var earlierShifts string
 	for i, f := range t.owners {
 		owner := fmt.Sprintf("o%d", i)
 		fmt.Fprintf(&joins, " LEFT JOIN %s %s ON %s", f.parentPlan(), owner, f.inPlan(owner))
 		if t.shifts != nil {
 			fmt.Fprintf(&joins, " AND %s.shift = s.shift", owner)
+		} else if i > 0 { // a part can have several holders, each with a row for each period
+			fmt.Fprintf(&joins, " AND %s.shift = coalesce(%s%s.shift)", owner, earlierShifts, owner)
 		}
+		earlierShifts += owner + ".shift, "
 	}
 	if t.followsHeirs() {
 		joins.WriteString(t.subject.joinHeir("t", "s.shift", "0"))

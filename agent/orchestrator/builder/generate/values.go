@@ -97,9 +97,9 @@ func (r copies) newTime(c *dataset.Column) string {
 	distance := `d."fs$shift"`
 	if t.staggered {
 		distance = `(d."fs$shift" + d."fs$u" * interval '1 microsecond')`
-	} else if t.isSeries() { // rounded times stay rounded
+	} else if t.isSeries() && storesMicroseconds(c) { // rounded times stay rounded
 		distance = fmt.Sprintf(`(d."fs$shift" + d."fs$u" * (d.%s <> date_trunc('second', d.%s))::integer * interval '1 microsecond')`,
-			t.Time, t.Time)
+			c, c)
 	}
 
 	moved := fmt.Sprintf("(%s + %s)::%s", own, distance, c.TypeName)

@@ -18,10 +18,9 @@ type probe struct {
 	values []string
 }
 
-// randomKey is a column that identifies the rows of its table.
-type randomKey struct {
-	*probe
-	found map[string]bool // the values of the probes that it has
+// isKey reports whether the column identifies the rows of its table.
+func (p *probe) isKey() bool {
+	return p.column == p.table.Identifier() || p.table.IsUnique(p.column.Name)
 }
 
 // inferByValues adds the undeclared references to random keys that their names do not reveal.
@@ -31,22 +30,14 @@ func (in Inspector) inferByValues(ctx context.Context, tables []*dataset.Table) 
 		return err
 	}
 
-	var keys []*randomKey
-	for _, p := range probes {
-		if p.column == p.table.Identifier() || p.table.IsUnique(p.column.Name) {
-			keys = append(keys, &randomKey{probe: p, found: map[string]bool{}})
-		}
-	}
-	err = in.DB.RunParallel(ctx, len(keys), func(ctx context.Context, db *dataset.Session, i int) error {
-		return db.Tolerate(keys[i].table, keys[i].search(ctx, db, probes))
-	})
+	keysWithValue, err := in.searchKeys(ctx, probes)
 	if err != nil {
 		return err
 	}
 
 	for _, p := range probes {
-		k := dataset.Find(keys, func(k *randomKey) bool { return k.contains(p) })
-		if k == nil || in.Schema.IsReferenced(p.table, p.column) { // of two keys with the same values, only one refers to the other
+		k := p.chooseKey(keysWithValue)
+		if k == nil || in.Schema.IsReferenced(p.table, p.column) { // of two keys with the same values, one refers to the other
 			continue
 		}
 		if err := in.DB.Tolerate(p.table, in.confirm(ctx, p.table, p.column, k.column, &dataset.ForeignKey{Parent: k.table})); err != nil {
@@ -82,26 +73,47 @@ func (in Inspector) readProbes(ctx context.Context, tables []*dataset.Table) ([]
 	return slices.Concat(probes...), err
 }
 
-// search looks for the values of all probes in one scan.
-func (k *randomKey) search(ctx context.Context, db *dataset.Session, probes []*probe) error {
-	var values []string
-	for _, p := range dataset.Filter(probes, func(p *probe) bool { return p.column != k.column }) {
-		values = append(values, p.values...)
+// keysPerQuery is the number of keys that share one list of all probes' values.
+const keysPerQuery = 100
+
+// searchKeys returns the keys in which each value of the probes occurs. It scans each key once.
+func (in Inspector) searchKeys(ctx context.Context, probes []*probe) (map[string][]*probe, error) {
+	keysWithValue := map[string][]*probe{}
+	if len(probes) < 2 {
+		return keysWithValue, nil
 	}
 
-	if values == nil {
-		return nil
-	}
+	values := quote.List(probes, func(p *probe) string { return quote.List(p.values, quote.Literal) })
+	for keys := range slices.Chunk(dataset.Filter(probes, (*probe).isKey), keysPerQuery) {
+		allKeys := quote.Join(keys, " UNION ALL ", func(k *probe) string {
+			return fmt.Sprintf(`SELECT %d, %s::text COLLATE "C" FROM %s`, slices.Index(keys, k), k.column, k.table)
+		})
+		query := quote.Fill(`SELECT * FROM ({keys} OFFSET 0) k (position, value) WHERE value = ANY (ARRAY[{values}]) ORDER BY 1`,
+			quote.Fields{"keys": allKeys, "values": values})
 
-	var value string
-	query := quote.Fill(`SELECT {key}::text FROM {table} WHERE {key}::text COLLATE "C" = ANY (ARRAY[{values}]::text[])`,
-		quote.Fields{"key": k.column, "table": k.table, "values": quote.List(values, quote.Literal)})
-	return db.EachRow(ctx, query, []any{&value}, func() { k.found[value] = true })
+		var position int
+		var value string
+		err := in.DB.EachRow(ctx, query, []any{&position, &value}, func() {
+			keysWithValue[value] = append(keysWithValue[value], keys[position])
+		})
+		if err != nil {
+			return nil, fmt.Errorf("search for references by their values: %w", err)
+		}
+	}
+	return keysWithValue, nil
 }
 
-// contains reports whether the key has most values of a probe, and is not itself a reference.
-func (k *randomKey) contains(p *probe) bool {
-	found := dataset.Filter(p.values, func(value string) bool { return k.found[value] })
-	isCopyOfOwnKey := k.table == p.table && slices.Equal(k.values, p.values)
-	return !isCopyOfOwnKey && 2*len(found) > len(p.values) && k.table.Reference(k.column.Name) == nil
+// chooseKey returns a key that has most values of the probe and is not itself a reference, or nil.
+func (p *probe) chooseKey(keysWithValue map[string][]*probe) *probe {
+	found := map[*probe]int{}
+	for _, value := range p.values {
+		for _, k := range keysWithValue[value] {
+			found[k]++
+			isCopyOfOwnKey := k.table == p.table && slices.Equal(k.values, p.values)
+			if 2*found[k] > len(p.values) && !isCopyOfOwnKey && k.table.Reference(k.column.Name) == nil {
+				return k
+			}
+		}
+	}
+	return nil
 }

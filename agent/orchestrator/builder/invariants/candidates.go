@@ -7,7 +7,6 @@ import (
 
 	"foreshadow/agent/orchestrator/builder/dataset"
 	"foreshadow/sql/quote"
-	"foreshadow/sql/types"
 )
 
 // rowRules returns the candidates within a row: the forms of its keys, and the order of its times.
@@ -77,8 +76,9 @@ func referenceRules(sh *dataset.Schema, t *dataset.Table, f *dataset.ForeignKey)
 				continue
 			}
 			r := &rule{column: c, varies: "t." + c.Ident(), isAged: c.Aged || other.Aged, repairsAll: c.Aged || other.Aged,
-				text:  fmt.Sprintf("equals %s of the row of %s in %s", other.Name, parent.Label(), reference.Name),
-				holds: fmt.Sprintf("CASE WHEN %s THEN %s IS NOT DISTINCT FROM %s END", exists, comparable(c, "t"), comparable(other, "p"))}
+				text: fmt.Sprintf("equals %s of the row of %s in %s", other.Name, parent.Label(), reference.Name),
+				holds: fmt.Sprintf("CASE WHEN %s THEN %s IS NOT DISTINCT FROM %s END", exists, c.Comparable("t."+c.Ident()),
+					other.Comparable("p."+other.Ident()))}
 			if mayRepair(t, c, secured) || mayRedirect(t, c, secured) || mayRename(sh, t, c) {
 				r.repair = fmt.Sprintf("p.%s::text::%s", other, c.TypeName)
 			}
@@ -122,14 +122,6 @@ func meetingRule(t *dataset.Table, m dataset.Meeting, secured bool) *group {
 func canRepoint(t *dataset.Table, f *dataset.ForeignKey, secured bool) bool {
 	key := f.Referenced(f.Columns[0])
 	return mayRedirect(t, t.Column(f.Columns[0]), secured) && (f.Parent != t || key.IsInteger() || key.Form.Clock != nil)
-}
-
-// comparable returns SQL for a column's value in a type that has an equality operator.
-func comparable(c *dataset.Column, row string) string {
-	if c.IsInteger() || c.IsTime() || c.Is(types.UUID, types.Numeric, types.Bool) {
-		return row + "." + c.Ident()
-	}
-	return row + "." + c.Ident() + `::text COLLATE "C"`
 }
 
 // mayBeCopy reports whether the types and names suggest that the column c repeats a column of another table.

@@ -3,7 +3,6 @@
 package invariants
 
 import (
-	"cmp"
 	"context"
 	"embed"
 	"fmt"
@@ -142,10 +141,15 @@ func (g *group) keepObeyed(ctx context.Context, db *dataset.Session) error {
 
 	var conditions, evidence []string
 	for i, r := range g.rules {
-		conditions = append(conditions, fmt.Sprintf(`%s AS holds%d, (%s)::text COLLATE "C" AS varies%d`, r.holds, i, cmp.Or(r.varies, "NULL"), i))
-		evidence = append(evidence, quote.Fill(`CASE WHEN bool_and(holds{i}) AND (min(varies{i}) = max(varies{i})) IS NOT true
-			THEN count(holds{i}) ELSE 0 END`, quote.Fields{"i": i}))
+		conditions = append(conditions, fmt.Sprintf("%s AS holds%d", r.holds, i))
+		isRule := fmt.Sprintf("bool_and(holds%d)", i)
+		if r.varies != "" {
+			conditions = append(conditions, fmt.Sprintf(`(%s)::text COLLATE "C" AS varies%d`, r.varies, i))
+			isRule += fmt.Sprintf(" AND min(varies%d) < max(varies%d)", i, i)
+		}
+		evidence = append(evidence, fmt.Sprintf("CASE WHEN %s THEN count(holds%d) ELSE 0 END", isRule, i))
 	}
+
 	var counts []int64
 	err := db.Scanf(ctx, &counts, "SELECT ARRAY[%s] FROM (SELECT %s FROM %s OFFSET 0) s", strings.Join(evidence, ", "),
 		strings.Join(conditions, ", "), g.sample())

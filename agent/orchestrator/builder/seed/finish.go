@@ -208,7 +208,9 @@ func (f *finisher) reportTable(r *fidelity.Report, t *dataset.Table, rows, size 
 	verdict := "exact"
 	if rows != projected {
 		verdict = fmt.Sprintf("%+d against the projection", rows-projected)
-		if t.CountFollows != nil {
+		if t.CountFollows == t {
+			verdict += ", to keep related rows together"
+		} else if t.CountFollows != nil {
 			verdict += ", to match the rows of " + t.CountFollows.Label()
 		}
 	}

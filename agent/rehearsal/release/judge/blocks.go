@@ -151,7 +151,7 @@ func (j *judgment) adviseOnBlock(s Step) (advice, sql string) {
 	switch {
 	case s.Err != nil && s.Err.Code == sqlerr.LockNotAvailable:
 		return "Set lock_timeout below max_block.", ""
-	case hasDeadlock(j.Runs[MigrationRun]):
+	case HasDeadlock(j.Runs[MigrationRun]):
 		return "Calls failed with a deadlock. " + actionDeadlock, ""
 	case s.Waited > s.Held:
 		return "Set lock_timeout, and retry the migration if it expires.", ""

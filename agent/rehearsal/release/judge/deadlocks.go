@@ -45,7 +45,7 @@ func (i inversion) verdict(holds []LockHold) string {
 // judgeDeadlocks objects to deadlocks in the test, and to those that the primary's transactions make likely.
 func judgeDeadlocks(j *judgment) {
 	blockedCalls := slices.ContainsFunc(j.Steps, func(s Step) bool { return s.Blocked > 0 })
-	if blockedCalls && hasDeadlock(j.Runs[MigrationRun]) && !hasDeadlock(j.Runs[BaselineRun]) {
+	if blockedCalls && HasDeadlock(j.Runs[MigrationRun]) && !HasDeadlock(j.Runs[BaselineRun]) {
 		// On a starved host, the migration holds its locks for longer, and so meets more transactions.
 		verdict := rehearsal.Fail
 		if slices.ContainsFunc(j.Holds, func(h LockHold) bool { return h.Delayed > max(h.Held/2, j.MaxBlock) }) {
@@ -80,7 +80,8 @@ func judgeWriteOrder(j *judgment) {
 	}
 }
 
-func hasDeadlock(run *workload.Report) bool {
+// HasDeadlock reports whether a call of a run failed with a deadlock. The run may be nil.
+func HasDeadlock(run *workload.Report) bool {
 	return run != nil && slices.ContainsFunc(run.Statements, func(r workload.Result) bool { return r.Errors[deadlockDetected] > 0 })
 }
 

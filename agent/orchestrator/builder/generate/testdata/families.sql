@@ -36,8 +36,22 @@ INSERT INTO activity (collection, item, created_at) SELECT 'orders', id, created
 CREATE TABLE labels (org_id int, name text, created_at timestamptz, PRIMARY KEY (org_id, name));
 INSERT INTO labels SELECT n % 5, 'label ' || n, at FROM steps;
 
-CREATE TABLE readings (sensor text, created_at timestamptz);
-INSERT INTO readings SELECT 'north', at + interval '0.25 seconds' FROM steps;
+CREATE TABLE readings (created_at timestamptz, hour timestamptz);
+INSERT INTO readings SELECT at + interval '0.25 seconds', at FROM steps;
+
+CREATE TABLE payments (id int PRIMARY KEY, refund_of int REFERENCES payments, created_at timestamptz);
+INSERT INTO payments SELECT n, NULL, at FROM steps;
+
+-- A young table, whose history is repeated. Its parts have no times, and some are held twice.
+CREATE TABLE places (id int PRIMARY KEY);
+CREATE TABLE trips (id int PRIMARY KEY, origin_id int REFERENCES places, destination_id int REFERENCES places, created_at timestamptz);
+INSERT INTO places SELECT n FROM steps WHERE n > 1080;
+INSERT INTO trips SELECT n, n, n, at FROM steps WHERE n > 1080;
+
+-- One transaction has created more rows than the counter of their keys can number in a millisecond.
+CREATE TABLE imports (id bigint PRIMARY KEY, created_at timestamptz);
+INSERT INTO imports SELECT ((extract(epoch FROM at) * 1000)::bigint - 1420070400000 + k) << 22 | 5 << 12, at
+FROM steps, generate_series(0, CASE WHEN n = 900 THEN 1100 ELSE 0 END) k;
 
 -- A shelf is counted at most once a day, although no constraint says so.
 CREATE TABLE shelves (id int PRIMARY KEY, supplier_id int NOT NULL REFERENCES suppliers);
