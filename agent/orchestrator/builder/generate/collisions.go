@@ -178,10 +178,7 @@ func movables(t *table, k *key) []*foreignKey {
 	var out []*foreignKey
 	for _, name := range k.Columns {
 		f := t.reference(name)
-		if f == nil || f.parent.tenant && t.hasChildren && k.spare != nil { // the children would stay with the donor's tenant
-			continue
-		}
-		if f.IsPlain() && f.parent != t && len(f.shared) == 0 {
+		if f != nil && f.IsPlain() && f.parent != t && len(f.shared) == 0 && !t.mustStayWith(f, k) {
 			out = append(out, f)
 		}
 	}
@@ -190,6 +187,13 @@ func movables(t *table, k *key) []*foreignKey {
 			return cmp.Compare(y.parent.Rows+y.parent.NewRows, x.parent.Rows+x.parent.NewRows)
 		})
 	return out
+}
+
+// mustStayWith reports whether a row whose key collides must keep a parent: the owner of its family, or the tenant to which
+// its children will belong.
+func (t *table) mustStayWith(f *foreignKey, k *key) bool {
+	isOwner := t.isWhole && f != t.tenantRef && slices.Contains(t.owners, f) && len(k.Columns) > 1
+	return isOwner || f.parent.tenant && t.hasChildren && k.spare != nil
 }
 
 // collisions stores the new rows whose key duplicates an existing or earlier new row in a support table. It returns their

@@ -28,6 +28,7 @@ var familyRules = map[string]string{
 	"an order has its activity": "SELECT count(DISTINCT item) = (SELECT count(*) FROM orders) FROM activity",
 	"a shelf has one count a day, with its supplier": `SELECT count(DISTINCT (shelf_id, created_on)) = count(*)
 		AND bool_and(s.supplier_id = c.supplier_id) FROM counts c JOIN shelves s ON s.id = shelf_id`,
+	"a check stays with its order": "SELECT max(n) = 2 FROM (SELECT count(*) AS n FROM checks GROUP BY order_id) s",
 	"labels keep their org":        "SELECT max(org_id) = 4 FROM labels",
 	"readings have distinct times": "SELECT count(DISTINCT created_at) = count(*) FROM readings",
 	"rounded times stay rounded":   "SELECT bool_and(hour = date_trunc('hour', hour)) FROM readings",
@@ -46,12 +47,13 @@ func TestFamiliesAreCopiedWhole(t *testing.T) {
 
 	// As in a real forecast, each table grows at a slightly different rate.
 	now := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
+	horizon := now.AddDate(0, 0, 90).Add(-50 * time.Minute) // ten minutes after an order
 	report := source.Build(t.Context(), t, "later", seed.Options{
-		Projection: dataset.Projection{From: now, To: now.AddDate(0, 0, 90), Targets: map[string]int64{
+		Projection: dataset.Projection{From: now, To: horizon, Targets: map[string]int64{
 			"public.suppliers": 81, "public.articles": 239, "public.addresses": 3170, "public.orders": 1620, "public.lines": 3160,
 			"public.parcels": 1480, "public.entries": 3261, "public.receipts": 1600, "public.remarks": 1050, "public.activity": 1590,
 			"public.labels": 1600, "public.readings": 1700, "public.counts": 1900, "public.places": 470,
-			"public.trips": 480, "public.payments": 1600, "public.imports": 4200,
+			"public.trips": 480, "public.checks": 3240, "public.payments": 1600, "public.imports": 4200,
 		}},
 	})
 

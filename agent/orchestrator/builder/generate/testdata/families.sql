@@ -22,6 +22,10 @@ SELECT id, 3 * supplier_id + k, k, id % 3 FROM orders, generate_series(0, id % 3
 CREATE TABLE parcels (id serial PRIMARY KEY, order_id int NOT NULL REFERENCES orders);
 INSERT INTO parcels (order_id) SELECT id FROM orders WHERE status = 'shipped';
 
+-- The checks of the last new order would follow the horizon. Both are moved to the horizon, where they collide.
+CREATE TABLE checks (order_id int REFERENCES orders, checked_at timestamptz, created_at timestamptz, PRIMARY KEY (order_id, checked_at));
+INSERT INTO checks SELECT id, created_at + k * interval '25 minutes', created_at FROM orders, generate_series(1, 2) k;
+
 -- Each booking has two entries. Nothing but their values ties the next two tables to them.
 CREATE TABLE entries (id uuid PRIMARY KEY, booking uuid NOT NULL, amount int NOT NULL, created_at timestamptz);
 INSERT INTO entries SELECT md5(n || '/' || k)::uuid, md5('booking' || n)::uuid, k * n, at FROM steps, unnest('{-1,1}'::int[]) k;
