@@ -21,7 +21,7 @@ type replay struct {
 	mayBeWhole    bool              // enough donors have a recent owner to make it worth counting them exactly
 	isWhole       bool              // a row whose owner is a donor gets exactly as many copies as that owner
 	skipsLateRows bool              // the few rows whose owners are older than the window get no copies
-	holder        *table            // the table of whose rows these rows are parts; see findHolder
+	holder        *table            // set if the rows are parts of another table's rows; see findParts
 	tenant        bool              // the rows are tenants, whose children are copied one to one
 	meetings      []dataset.Meeting // the ways in which a row reaches its tenants
 	tenantRef     *foreignKey       // the reference to a tenant table, which is among the owners
