@@ -89,7 +89,8 @@ func (t *randomTable) write(r *rand.Rand, sql *strings.Builder, singles []*rando
 		key = "id " + []string{"serial PRIMARY KEY", "bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY"}[t.kind]
 		insert = fmt.Sprintf("i * %d", 1+r.IntN(3))
 	case uuidKey:
-		key, insert = "id uuid PRIMARY KEY", "md5(i::text)::uuid"
+		key = "id uuid PRIMARY KEY"
+		insert = "md5(i || '" + t.name + "')::uuid" // equal keys in two tables would be a reference
 	case textKey:
 		key, insert = "id varchar(12) PRIMARY KEY", "'K' || i || 'x'"
 	case lineKey:
@@ -170,9 +171,11 @@ func buildRandom(t *testing.T, p *primary, name, sql string, tables []*randomTab
 	}
 
 	actual := map[string]int{}
+	follows := map[string]string{}
 	for _, row := range report.Rows {
 		if row.CheckName == fidelity.CheckRows {
 			actual[row.Relation] = int(row.ActualRows)
+			_, follows[row.Relation], _ = strings.Cut(row.Result, "to match the rows of ")
 		}
 		if (row.CheckName == fidelity.CheckUnique || row.CheckName == fidelity.CheckFK) && !strings.HasSuffix(row.Result, " 0 not") {
 			return fmt.Errorf("%s: %s", row.Relation, row.Result)
@@ -180,6 +183,11 @@ func buildRandom(t *testing.T, p *primary, name, sql string, tables []*randomTab
 	}
 
 	for _, x := range tables {
+		rows := actual["public."+x.name]
+		isNearTarget := 10*max(rows-x.target, x.target-rows) <= x.target
+		if other := follows["public."+x.name]; other != "" && (isNearTarget || rows == actual[other]) {
+			continue
+		}
 		if err := x.plausible(func(t *randomTable) int { return actual["public."+t.name] }); err != nil {
 			return err
 		}
