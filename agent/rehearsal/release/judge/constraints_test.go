@@ -43,6 +43,7 @@ func TestDataErrorsAreJudgedWithDifferences(t *testing.T) {
 		{"generated rows", all(duplicate, generated), unknown, "without a horizon"},
 		{"other table", all(duplicate, has(difference.Generated, "public.order", "")), fail, "23505"},
 		{"masked column", all(duplicate, has(difference.Masked, "public.orders", "note")), unknown, "orders.note"},
+		{"broken rule", all(duplicate, has(difference.BrokenRule, "public.orders", "note")), unknown, "orders.note"},
 		{"other column", all(duplicate, has(difference.Masked, "public.orders", "email")), fail, "23505"},
 		{"duplicate in a sample", all(duplicate, sample), fail, "23505"},
 		{"orphan in a sample", all(aborted("23503", ""), sample), unknown, "23503"},

@@ -140,6 +140,7 @@ func TestIncompleteRowsCannotProveAConstraint(t *testing.T) {
 		{"cast on a sample", all(sample, cast, verified), unknown, "full"},
 		{"wider type on a sample", all(sample, scans()), pass, ""},
 		{"old rows", all(built, writes(updateSQL)), pass, "built at 2027-03-01 12:00 UTC"},
+		{"broken rule", all(on(difference.BrokenRule, "code"), unique), pass, "measured on an instance in which"},
 		{"generated rows", all(on(difference.Generated, ""), unique), pass, ""},
 	})
 }
