@@ -68,7 +68,9 @@ var clock = regexp.MustCompile(`(?i)time|date|stamp|creat|expir|seen|unix|epoch|
 var identifier = regexp.MustCompile(`(?:_id|_ID|[a-z]Id)$`)
 
 // NamesTime reports whether a numeric column's name suggests Unix times. Ticks then checks its values.
-func NamesTime(column string) bool { return clock.MatchString(column) && !identifier.MatchString(column) }
+func NamesTime(column string) bool {
+	return clock.MatchString(column) && !identifier.MatchString(column)
+}
 
 // Ticks returns the units per second of a column of Unix times, or 0 if it is not one. All positive values, from low to
 // high, must be in this century. Values of zero or less mean "never".
