@@ -190,6 +190,8 @@ func (s *server) discardProcesses(ctx context.Context) error {
 	}
 
 	postgres.KillProcessesIn(s.dir())
-	s.binDir, s.restored, s.copied = "", false, nil
+	s.binDir = ""
+	s.restored = false
+	s.copied = nil
 	return os.RemoveAll(s.socketDir)
 }
