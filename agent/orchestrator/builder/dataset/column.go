@@ -93,6 +93,9 @@ func (c *Column) IsText() bool {
 		slices.Contains([]string{"citext", "ltree", "name"}, c.BaseName)
 }
 
+// IsJSON reports whether the base type is json or jsonb.
+func (c *Column) IsJSON() bool { return c.BaseName == "json" || c.BaseName == "jsonb" }
+
 // IsTime reports whether the base type is a date or timestamp.
 func (c *Column) IsTime() bool { return c.Is(types.Timestamp, types.TimestampTZ, types.Date) }
 

@@ -46,12 +46,12 @@ func (t *Table) MeetingPaths() []Meeting {
 				continue
 			}
 			second := Path{f, last}
-			own := Filter(t.ForeignKeys, last.endsLike)
+			own := Filter(t.ForeignKeys, last.EndsLike)
 			for _, first := range own {
 				direct = append(direct, Meeting{Path{Last: first}, second})
 			}
 			for _, via := range t.ForeignKeys[:i] {
-				first := Find(via.Parent.ForeignKeys, func(g *ForeignKey) bool { return g.endsLike(last) && g.Columns[0] == last.Columns[0] })
+				first := Find(via.Parent.ForeignKeys, func(g *ForeignKey) bool { return g.EndsLike(last) && g.Columns[0] == last.Columns[0] })
 				if first != nil && len(own) == 0 && !slices.Equal(via.Columns, f.Columns) {
 					indirect = append(indirect, Meeting{Path{via, first}, second})
 				}
@@ -61,7 +61,7 @@ func (t *Table) MeetingPaths() []Meeting {
 	return append(direct, indirect[:min(len(indirect), maxMeetings)]...)
 }
 
-// endsLike reports whether two references hold the same key in the same form.
-func (f *ForeignKey) endsLike(other *ForeignKey) bool {
+// EndsLike reports whether two references hold the same key in the same form.
+func (f *ForeignKey) EndsLike(other *ForeignKey) bool {
 	return f.Parent == other.Parent && f.Tag == other.Tag && f.AsText == other.AsText && slices.Equal(f.RefColumns, other.RefColumns)
 }

@@ -122,7 +122,11 @@ func (g *Generator) ReportFanOuts(db *dataset.Session, base *dataset.Table) {
 			broken := rule.after - rule.before
 			holds := rule.rows >= inspect.MinRows && usual <= 1-inspect.MatchThreshold
 			expected := usual * float64(rule.added)
-			if !holds || float64(broken) <= expected+3*math.Sqrt(expected)+(1-inspect.MatchThreshold)*float64(rule.added) {
+			tolerated := expected + 3*math.Sqrt(expected) + (1-inspect.MatchThreshold)*float64(rule.added)
+			if rule.before == 0 && was.step == 1 { // no real row is an exception
+				tolerated = 0
+			}
+			if !holds || float64(broken) <= tolerated {
 				continue
 			}
 

@@ -92,7 +92,7 @@ func (t *table) memberIn(expression string) (document *dataset.Column, path []st
 }
 
 func holdsDocument(c *dataset.Column) bool {
-	return !c.Generated && (c.BaseName == "json" || c.BaseName == "jsonb")
+	return !c.Generated && c.IsJSON()
 }
 
 // memberOf returns SQL for a member of a JSON document, as text.

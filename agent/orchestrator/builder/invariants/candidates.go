@@ -84,8 +84,8 @@ func referenceRules(sh *dataset.Schema, t *dataset.Table, f *dataset.ForeignKey)
 			}
 			own := t.Reference(c.Name)
 			last := parent.Reference(other.Name)
-			if own != nil && last != nil && own.IsPlain() && last.IsPlain() && canRepoint(t, f, secured) {
-				r.repoint = &dataset.Meeting{First: dataset.Path{Last: own}, Second: dataset.Path{Via: f, Last: last}}
+			if own != nil && last != nil && own.IsPlain() && last.IsPlain() {
+				r.choices = choicesOnPath(t, dataset.Path{Via: f, Last: last}, "t."+c.Ident(), secured)
 			}
 			g.rules = append(g.rules, r)
 		}
@@ -102,7 +102,7 @@ func referenceRules(sh *dataset.Schema, t *dataset.Table, f *dataset.ForeignKey)
 	return g
 }
 
-// meetingRule returns the candidate that two parents of a row belong to the same row of a third table. The repair changes the
+// meetingRule returns the candidate that two parents of a row belong to the same row of a third table. The repair first changes the
 // reference to the smaller parent table, because the larger one usually owns the row.
 func meetingRule(t *dataset.Table, m dataset.Meeting, secured bool) *group {
 	if m.Second.Via.Parent.Rows > m.First.Via.Parent.Rows {
@@ -111,17 +111,9 @@ func meetingRule(t *dataset.Table, m dataset.Meeting, secured bool) *group {
 	f := m.Second.Via
 	r := &rule{column: t.Column(f.Columns[0]), holds: m.First.Key("q") + " = " + m.Second.Key("p"), varies: m.First.Key("q"),
 		text: fmt.Sprintf("leads to the same row of %s as %s", m.Table().Label(), m.First.Via.Columns[0])}
-	if canRepoint(t, f, secured) {
-		r.repoint = &m
-	}
-	return &group{table: t, related: f.Parent, joins: m.First.Join("q") + m.Second.Join("p"), rules: []*rule{r}}
-}
-
-// canRepoint reports whether a row can be given another parent. Within one table, that needs keys that rise with time, or
-// the rows could form a cycle.
-func canRepoint(t *dataset.Table, f *dataset.ForeignKey, secured bool) bool {
-	key := f.Referenced(f.Columns[0])
-	return mayRedirect(t, t.Column(f.Columns[0]), secured) && (f.Parent != t || key.IsInteger() || key.Form.Clock != nil)
+	r.choices = append(choicesOnPath(t, m.Second, m.First.Key("q"), secured), choicesOnPath(t, m.First, m.Second.Key("p"), secured)...)
+	return &group{table: t, related: []*dataset.Table{f.Parent, m.First.Via.Parent},
+		joins: m.First.Join("q") + m.Second.Join("p"), rules: []*rule{r}}
 }
 
 // mayBeCopy reports whether the types and names suggest that the column c repeats a column of another table.

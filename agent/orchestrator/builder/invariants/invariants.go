@@ -12,7 +12,6 @@ import (
 	"foreshadow/agent/orchestrator/builder/dataset"
 	"foreshadow/agent/orchestrator/builder/inspect"
 	"foreshadow/agent/postgres/catalog"
-	"foreshadow/sql/quote"
 )
 
 //go:embed sql
@@ -31,7 +30,7 @@ type rule struct {
 	repair     string // SQL for a value that satisfies the rule, or ""
 	repairsAll bool   // the repair may change existing rows
 
-	repoint *dataset.Meeting // if set, the row can instead take another parent on the second path
+	choices []choice // other parents that would satisfy the rule
 
 	evidence     int64 // the number of real rows that obey it
 	repairedRows int64 // the violations before the last repair
@@ -40,9 +39,8 @@ type rule struct {
 // group holds the rules that one query examines.
 type group struct {
 	table   *dataset.Table
-	related *dataset.Table // may be nil
-	on      string         // the condition that joins the rows t and p
-	joins   string         // all joins of the row t
+	related []*dataset.Table // the other tables that the rules read
+	joins   string           // all joins of the row t
 	rules   []*rule
 
 	isSampled bool // the table had more real rows than were examined
@@ -92,6 +90,7 @@ func (c *Checker) findRules(ctx context.Context, db *dataset.Session, own *table
 	for _, f := range t.ForeignKeys {
 		candidates = append(candidates, referenceRules(c.Schema, t, f))
 	}
+	candidates = append(candidates, membershipRules(c.Schema, t)...)
 	for _, m := range t.MeetingPaths() {
 		if m.First.Via != nil {
 			candidates = append(candidates, meetingRule(t, m, c.Schema.Secured))
@@ -106,6 +105,13 @@ func (c *Checker) findRules(ctx context.Context, db *dataset.Session, own *table
 		if mayAdvance(counter.column, c.Schema.Secured) {
 			candidates = append(candidates, counter.group())
 		}
+	}
+	if t.NewRows > 0 {
+		composed, err := compositionRules(ctx, db, c.Schema, t)
+		if err := db.Tolerate(t, err); err != nil {
+			return err
+		}
+		candidates = append(candidates, composed)
 	}
 	candidates = append(candidates, rowRules(t, c.Schema.Secured)) // last, because other repairs can break them
 
@@ -126,7 +132,7 @@ func (c *Checker) findRules(ctx context.Context, db *dataset.Session, own *table
 
 // newJoinedGroup returns a group of rules between the rows t and the related rows p.
 func newJoinedGroup(t, related *dataset.Table, on string, rules ...*rule) *group {
-	return &group{table: t, related: related, on: on, joins: fmt.Sprintf(" LEFT JOIN %s p ON %s", related, on), rules: rules}
+	return &group{table: t, related: []*dataset.Table{related}, joins: fmt.Sprintf(" LEFT JOIN %s p ON %s", related, on), rules: rules}
 }
 
 // maxRules keeps a query on a wide table within PostgreSQL's limits.
@@ -182,7 +188,7 @@ func (c *Checker) Check(ctx context.Context) error {
 	// A repair can break a rule that was checked before it.
 	return c.DB.RunParallel(ctx, len(c.tables), func(ctx context.Context, db *dataset.Session, i int) error {
 		for _, g := range c.tables[i].groups {
-			if isChanged[g.table] || isChanged[g.related] {
+			if isChanged[g.table] || slices.ContainsFunc(g.related, func(t *dataset.Table) bool { return isChanged[t] }) {
 				if err := db.Tolerate(g.table, g.findBroken(ctx, db)); err != nil {
 					return fmt.Errorf("check the rules of %s: %w", g.table.Label(), err)
 				}
@@ -194,59 +200,6 @@ func (c *Checker) Check(ctx context.Context) error {
 		}
 		return nil
 	})
-}
-
-// repairTables checks and repairs the tables, parents first. It returns those that it has changed.
-func (c *Checker) repairTables(ctx context.Context) (map[*dataset.Table]bool, error) {
-	var tables []*dataset.Table
-	for _, own := range c.tables {
-		tables = append(tables, own.table)
-	}
-	changed := make([]bool, len(tables))
-	err := c.DB.EachTable(ctx, tables, func(ctx context.Context, db *dataset.Session, i int) error {
-		for round, again := 0, true; again && round < maxRepairRounds; round++ {
-			again = false
-			for _, g := range c.tables[i].groups {
-				repaired, err := g.checkAndRepair(ctx, db)
-				if err := db.Tolerate(g.table, err); err != nil {
-					return fmt.Errorf("check the rules of %s: %w", g.table.Label(), err)
-				}
-				again = again || repaired
-			}
-			changed[i] = changed[i] || again
-		}
-		return nil
-	})
-
-	isChanged := map[*dataset.Table]bool{}
-	for i, t := range tables {
-		isChanged[t] = changed[i]
-	}
-	return isChanged, err
-}
-
-// maxRepairRounds allows for chains of rules, such as the order of three times.
-const maxRepairRounds = 3
-
-func (g *group) checkAndRepair(ctx context.Context, db *dataset.Session) (repaired bool, err error) {
-	if err := g.findBroken(ctx, db); err != nil {
-		return false, err
-	}
-	for _, v := range g.broken {
-		if v.repairedRows > 0 && v.rows >= v.repairedRows { // the repair has failed, or another one undoes it
-			continue
-		}
-		v.repairedRows = v.rows
-
-		for _, statement := range g.repairs(v.rule) {
-			tag, err := db.Exec(ctx, statement)
-			if err != nil && !dataset.CausedByRow(err) { // a constraint may forbid the new values
-				return repaired, err
-			}
-			repaired = repaired || tag.RowsAffected() > 0
-		}
-	}
-	return repaired, nil
 }
 
 // violation counts the rows that break a rule.
@@ -283,7 +236,8 @@ func (g *group) findBroken(ctx context.Context, db *dataset.Session) error {
 		if g.isSampled {
 			tolerated = chanceViolations * v.checked / r.evidence
 		}
-		if v.rows > tolerated {
+		isRepeated := slices.ContainsFunc(g.broken, func(other violation) bool { return other.column == r.column && other.text == r.text })
+		if v.rows > tolerated && !isRepeated {
 			g.broken = append(g.broken, v)
 		}
 	}
@@ -296,39 +250,4 @@ func (g *group) mayBreak(r *rule) string {
 		return "true"
 	}
 	return g.table.IsNew("t")
-}
-
-// repairs returns the statements that repair a rule, the preferred one first.
-func (g *group) repairs(r *rule) (statements []string) {
-	isBroken := fmt.Sprintf("(%t OR %s) AND NOT (%s)", r.repairsAll, g.table.IsNew("t"), r.holds)
-	if m := r.repoint; m != nil {
-		f := m.Second.Via
-		order := "DESC"
-		isAllowed := "true"
-		if f.Parent == g.table { // only the first row of a group cannot form a cycle
-			order = "ASC"
-			isAllowed = "fitting.key < t." + f.KeyIdent()
-		}
-		statements = append(statements, quote.Fill(sqlFile("repoint"), quote.Fields{
-			"table":      g.table,
-			"reference":  f.ColumnIdent(),
-			"parent":     f.Parent,
-			"key":        f.KeyIdent(),
-			"joins":      g.joins,
-			"wanted":     m.First.Key("q"),
-			"shared":     m.Second.Last.ColumnIdent(),
-			"order":      order,
-			"is_allowed": isAllowed,
-			"is_broken":  isBroken,
-		}))
-	}
-	if r.repair == "" {
-		return statements
-	}
-
-	update := fmt.Sprintf("UPDATE %s t SET %s = %s", g.table, r.column, r.repair)
-	if g.related == nil {
-		return append(statements, update+" WHERE "+isBroken)
-	}
-	return append(statements, fmt.Sprintf("%s FROM %s p WHERE %s AND %s", update, g.related, g.on, isBroken))
 }

@@ -29,6 +29,50 @@ var bookkeeping = map[string]string{
 		LEFT JOIN (SELECT DISTINCT ON (run_id) * FROM run_states ORDER BY run_id, created DESC, id DESC) s ON run_id = r.id`,
 }
 
+// relations holds in testdata/relations.sql, and must hold at the horizon.
+var relations = map[string]string{
+	"a name in upper case":      "SELECT bool_and(normalized = upper(login)) FROM people",
+	"a copy under another name": "SELECT bool_and(recipient = login) FROM notices n JOIN people p ON p.id = n.person",
+	"a link of two parts": `SELECT bool_and(link = '/it''s $$/' || p.login || '/' || n.token) FROM notices n
+		JOIN people p ON p.id = n.person`,
+	"a member of a document": `SELECT bool_and(payload #>> '{to,"a b"}' = 'Dear ' || login AND payload ->> 'kind' = 'mail')
+		FROM notices n JOIN people p ON p.id = n.person`,
+	"an author is a member": `SELECT bool_and(m.team IS NOT NULL) FROM notes n JOIN boards b ON b.id = n.board
+		LEFT JOIN members m ON m.team = b.team AND m.person = n.author`,
+}
+
+func TestRelationsFoundByValueAreRepairedOrReported(t *testing.T) {
+	t.Parallel()
+	sql, err := os.ReadFile("testdata/relations.sql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	source := seedtest.NewSource(t, string(sql))
+	source.Expect(t, source.Database, relations)
+
+	now := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
+	report := source.Build(t.Context(), t, "later", seed.Options{
+		Projection: dataset.Projection{From: now, To: now.AddDate(0, 0, 90), Targets: map[string]int64{
+			"public.people": 368, "public.notices": 1100, "public.teams": 74, "public.members": 368, "public.boards": 147,
+			"public.notes": 1500, "public.badges": 340,
+		}},
+	})
+	source.Expect(t, "later", relations)
+	source.Expect(t, "later", map[string]string{
+		"a refused row does not keep the others from being repaired": `SELECT count(*) FILTER (WHERE label = login) = count(DISTINCT login)
+			AND count(*) > count(DISTINCT login) FROM badges b JOIN people p ON p.id = b.person`,
+	})
+
+	var broken []string
+	for _, d := range report.Differences.Of(difference.BrokenRule) {
+		broken = append(broken, d.Subject())
+	}
+	want := []string{"column public.badges.label", "column public.badges.person", "column public.notices.body"}
+	if slices.Sort(broken); !slices.Equal(broken, want) {
+		t.Errorf("broken rules = %v, want %v; the report is %v", broken, want, report.Rows)
+	}
+}
+
 func TestBookkeepingStaysTrueOrIsReported(t *testing.T) {
 	t.Parallel()
 	sql, err := os.ReadFile("testdata/bookkeeping.sql")

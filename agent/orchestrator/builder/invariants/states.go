@@ -33,7 +33,7 @@ func stateRules(ctx context.Context, db *dataset.Session, sh *dataset.Schema, t 
 			"refers":          f.On("t", "c"),
 			"refers_untagged": f.Untagged().On("t", "c"),
 		})
-		groups = append(groups, &group{table: t, related: child, joins: joins,
+		groups = append(groups, &group{table: t, related: []*dataset.Table{child}, joins: joins,
 			rules: []*rule{{holds: `c."fs$exists" IS NOT NULL`, text: "tells whether the row has rows in " + child.Label()}}})
 	}
 

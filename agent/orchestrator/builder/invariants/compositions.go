@@ -1,0 +1,212 @@
+package invariants
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/agent/orchestrator/builder/inspect"
+	"foreshadow/sql/quote"
+)
+
+// A text with fewer distinct values is a kind, and a shorter one occurs in other texts by chance.
+const (
+	minDistinctParts = 10
+	minPartLength    = 4
+)
+
+// compositionRules returns the candidates that a text of a row is composed of others.
+func compositionRules(ctx context.Context, db *dataset.Session, sh *dataset.Schema, t *dataset.Table) (*group, error) {
+	texts, err := readTexts(ctx, db, t)
+	if err != nil {
+		return &group{table: t}, err
+	}
+	texts = dataset.Filter(texts, func(x *text) bool { return isDistinctive(x.values) })
+
+	mayWrite := func(x *text) bool {
+		return x.via == nil && (mayRepair(t, x.column, sh.Secured) || mayRename(sh, t, x.column))
+	}
+	// Of two equal texts, the one that comes first is the original. A key has new values, which a copy should follow.
+	rank := func(x *text) int {
+		switch {
+		case !mayWrite(x):
+			return 0
+		case t.InKey(x.column.Name):
+			return 1
+		}
+		return 2
+	}
+	slices.SortStableFunc(texts, func(x, y *text) int { return rank(x) - rank(y) })
+
+	var found []composition
+	for i, whole := range texts {
+		if !mayBeComposed(t, whole) {
+			continue
+		}
+		if c := compose(whole, findParts(whole, texts[:i], texts[i+1:])); len(c.parts) > 0 && !c.isNamedCopy(t) {
+			found = append(found, c)
+		}
+	}
+
+	// A part is repaired before the longer texts that contain it.
+	slices.SortStableFunc(found, func(x, y composition) int { return totalLength(x.whole.values) - totalLength(y.whole.values) })
+	var rules []*rule
+	var used []*text
+	for _, c := range found {
+		rules = append(rules, c.rules(mayWrite(c.whole))...)
+		for _, p := range c.parts {
+			used = append(used, p.text)
+		}
+	}
+	g := joinParents(t, used)
+	g.rules = rules
+	return g, nil
+}
+
+func mayBeComposed(t *dataset.Table, x *text) bool {
+	return x.via == nil && !x.column.Generated && t.Reference(x.column.Name) == nil
+}
+
+// isDistinctive reports whether values would not occur in other texts by chance. It ignores empty ones.
+func isDistinctive(values []string) bool {
+	values = dataset.Filter(values, func(v string) bool { return v != "" })
+	isLong := totalLength(values) >= minPartLength*len(values)
+	return len(values) >= inspect.MinRows && isLong && len(slices.Compact(slices.Sorted(slices.Values(values)))) >= minDistinctParts
+}
+
+// part is a text as another one contains it.
+type part struct {
+	*text
+	function  string   // lower, upper, or "" if the case stays
+	converted []string // the values after that function; "" in the rows in which the whole is empty
+}
+
+func (p part) sql() string { return p.function + "(" + p.text.sql() + `) COLLATE "C"` }
+
+// findParts returns the texts that whole contains, the longest first. Only an earlier text may equal it.
+func findParts(whole *text, earlier, later []*text) (parts []part) {
+	for i, x := range slices.Concat(earlier, later) {
+		p, ok := findPart(whole, x)
+		if ok && (i < len(earlier) || !isEqualIgnoringCase(whole, x)) {
+			parts = append(parts, p)
+		}
+	}
+	slices.SortStableFunc(parts, func(x, y part) int {
+		return totalLength(y.converted) - totalLength(x.converted)
+	})
+	return parts
+}
+
+func totalLength(values []string) int { return len(strings.Join(values, "")) }
+
+func isEqualIgnoringCase(x, y *text) bool {
+	return slices.EqualFunc(x.values, y.values, func(a, b string) bool { return a == "" || b == "" || strings.EqualFold(a, b) })
+}
+
+var conversions = map[string]func(string) string{"": strings.Clone, "lower": strings.ToLower, "upper": strings.ToUpper}
+
+func findPart(whole, x *text) (part, bool) {
+	for _, function := range []string{"", "lower", "upper"} {
+		p := part{text: x, function: function}
+		for row, value := range x.values {
+			if whole.values[row] == "" {
+				value = ""
+			}
+			if value = conversions[function](value); !strings.Contains(whole.values[row], value) {
+				break
+			}
+			p.converted = append(p.converted, value)
+		}
+		if len(p.converted) == len(x.values) && isDistinctive(p.converted) {
+			return p, true
+		}
+	}
+	return part{}, false
+}
+
+// composition describes how a text is made of parts.
+type composition struct {
+	whole      *text
+	parts      []part
+	expression string // SQL that yields the text in nearly all rows, or ""
+}
+
+// compose takes the parts out of each value of whole. It omits a part that occurs only inside longer ones.
+func compose(whole *text, candidates []part) composition {
+	c := composition{whole: whole}
+	pieces := make([][]string, len(whole.values)) // constants at even positions, and SQL for the parts between them
+	for row, value := range whole.values {
+		pieces[row] = []string{value}
+	}
+	for _, p := range candidates {
+		if cut, ok := cutPart(pieces, p); ok {
+			pieces = cut
+			c.parts = append(c.parts, p)
+		}
+	}
+
+	var expressions []string
+	for _, row := range dataset.Filter(pieces, func(row []string) bool { return len(row) == 2*len(c.parts)+1 }) {
+		for i := 0; i < len(row); i += 2 {
+			row[i] = quote.Literal(row[i])
+		}
+		expressions = append(expressions, strings.Join(row, " || "))
+	}
+	for _, e := range expressions {
+		equal := dataset.Filter(expressions, func(other string) bool { return other == e })
+		if len(equal) >= inspect.MinRows && float64(len(equal)) >= inspect.MatchThreshold*float64(len(expressions)) {
+			c.expression = e
+			break
+		}
+	}
+	return c
+}
+
+// cutPart splits a constant of each row at the part. It fails if a row has the part in none of its constants.
+func cutPart(pieces [][]string, p part) (cut [][]string, ok bool) {
+	cut = slices.Clone(pieces)
+	for row, value := range p.converted {
+		isCut := value == ""
+		for i := 0; i < len(pieces[row]) && !isCut; i += 2 {
+			var before, after string
+			if before, after, isCut = strings.Cut(pieces[row][i], value); isCut {
+				cut[row] = slices.Replace(slices.Clone(pieces[row]), i, i+1, before, p.sql(), after)
+			}
+		}
+		if !isCut {
+			return nil, false
+		}
+	}
+	return cut, true
+}
+
+// isNamedCopy reports whether referenceRules has the same rule.
+func (c composition) isNamedCopy(t *dataset.Table) bool {
+	p := c.parts[0]
+	return p.via != nil && p.path == nil && slices.Equal(c.whole.values, p.values) && mayBeCopy(t, c.whole.column, p.via.Parent, p.column)
+}
+
+// rules returns the rule that the text equals its expression, and the weaker rule that it contains its parts.
+func (c composition) rules(mayWrite bool) (rules []*rule) {
+	whole := c.whole.sql() + ` COLLATE "C"`
+	isSet := whole + " <> ''" + quote.Join(c.parts, "", func(p part) string { return " AND " + p.sql() + " <> ''" })
+	conditions := []string{quote.Join(c.parts, " AND ", func(p part) string { return fmt.Sprintf("strpos(%s, %s) > 0", whole, p.sql()) })}
+	if c.expression != "" {
+		conditions = slices.Insert(conditions, 0, whole+" = "+c.expression)
+	}
+
+	description := "repeats " + quote.Join(c.parts, " and ", part.describe)
+	if c.whole.path != nil {
+		description = "has a member that " + description
+	}
+	for _, condition := range conditions {
+		r := &rule{column: c.whole.column, text: description, holds: fmt.Sprintf("CASE WHEN %s THEN %s END", isSet, condition)}
+		if mayWrite && c.expression != "" {
+			r.repair = c.whole.written(c.expression)
+		}
+		rules = append(rules, r)
+	}
+	return rules
+}

@@ -1,0 +1,158 @@
+package invariants
+
+import (
+	"context"
+	"fmt"
+
+	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/sql/quote"
+)
+
+// maxRepairRounds allows for chains of rules, such as the order of three times.
+const maxRepairRounds = 3
+
+// repairTables checks and repairs the tables, parents first. It returns those that it has changed.
+func (c *Checker) repairTables(ctx context.Context) (map[*dataset.Table]bool, error) {
+	var tables []*dataset.Table
+	for _, own := range c.tables {
+		tables = append(tables, own.table)
+	}
+	changed := make([]bool, len(tables))
+	err := c.DB.EachTable(ctx, tables, func(ctx context.Context, db *dataset.Session, i int) error {
+		for round, again := 0, true; again && round < maxRepairRounds; round++ {
+			again = false
+			for _, g := range c.tables[i].groups {
+				repaired, err := g.checkAndRepair(ctx, db, round)
+				if err := db.Tolerate(g.table, err); err != nil {
+					return fmt.Errorf("check the rules of %s: %w", g.table.Label(), err)
+				}
+				again = again || repaired
+			}
+			changed[i] = changed[i] || again
+		}
+		return nil
+	})
+
+	isChanged := map[*dataset.Table]bool{}
+	for i, t := range tables {
+		isChanged[t] = changed[i]
+	}
+	return isChanged, err
+}
+
+func (g *group) checkAndRepair(ctx context.Context, db *dataset.Session, round int) (repaired bool, err error) {
+	if err := g.findBroken(ctx, db); err != nil {
+		return false, err
+	}
+	for _, v := range g.broken {
+		if v.repairedRows > 0 && v.rows >= v.repairedRows { // the repair has failed, or another one undoes it
+			continue
+		}
+		v.repairedRows = v.rows
+
+		for _, r := range v.repairs(round) {
+			isChanged, err := g.apply(ctx, db, v.rule, r)
+			if err != nil && !dataset.CausedByRow(err) {
+				return repaired, err
+			}
+			repaired = repaired || isChanged
+		}
+	}
+	return repaired, nil
+}
+
+// repair gives one column of the rows t another value. It applies only to rows that its inner join leaves.
+type repair struct {
+	column      *dataset.Column
+	value, join string
+}
+
+// repairs returns the ways to repair a rule, the preferred one first.
+func (r *rule) repairs(round int) (repairs []repair) {
+	for _, c := range r.choices {
+		repairs = append(repairs, c.repair(round))
+	}
+	if r.repair != "" {
+		repairs = append(repairs, repair{column: r.column, value: r.repair})
+	}
+	return repairs
+}
+
+// apply repairs all rows at once. If a constraint refuses one of them, it repairs the others one by one.
+func (g *group) apply(ctx context.Context, db *dataset.Session, broken *rule, r repair) (isChanged bool, err error) {
+	newValues := quote.Fill(`SELECT t.tableoid AS rel, t.ctid AS tid, {value} AS value FROM {table} t{joins} {join}
+		WHERE ({repairs_all} OR {is_new}) AND NOT ({holds})`, quote.Fields{
+		"value":       r.value,
+		"table":       g.table,
+		"joins":       g.joins,
+		"join":        r.join,
+		"repairs_all": broken.repairsAll,
+		"is_new":      g.table.IsNew("t"),
+		"holds":       broken.holds,
+	})
+	tag, err := db.Exec(ctx, quote.Fill(`UPDATE {table} target SET {column} = repaired.value FROM ({new_values}) repaired
+		WHERE target.tableoid = repaired.rel AND target.ctid = repaired.tid`,
+		quote.Fields{"table": g.table, "column": r.column, "new_values": newValues}))
+	if !dataset.CausedByRow(err) {
+		return tag.RowsAffected() > 0, err
+	}
+
+	body := quote.Fill(sqlFile("repair_each_row"), quote.Fields{"table": g.table, "column": r.column, "new_values": newValues})
+	return true, db.Run(ctx, "DO "+quote.Literal(body))
+}
+
+// choice describes the parents that a reference may take: the keys in those rows of a table whose shared column has the
+// wanted value.
+type choice struct {
+	reference   *dataset.Column
+	table       *dataset.Table
+	key, shared string // quoted names
+	wanted      string // SQL over the row t and its joins
+
+	prefersOld bool
+	isOwnTable bool
+}
+
+// maxChoices is the number of parents over which the rows with one wanted value are spread.
+const maxChoices = 50
+
+// repair returns the repair that picks one of the parents. Each round picks another, in case the last one collided.
+func (c choice) repair(round int) repair {
+	order := "DESC"
+	if c.prefersOld || c.isOwnTable {
+		order = "ASC"
+	}
+	limit := maxChoices
+	isAllowed := "true"
+	if c.isOwnTable { // only the first row of a group cannot form a cycle
+		limit = 1
+		isAllowed = "fitting.keys[1] < t." + c.key
+	}
+
+	return repair{
+		column: c.reference,
+		value:  fmt.Sprintf("fitting.keys[1 + abs(hashtextextended(ROW(t.*)::text, %d) %% cardinality(fitting.keys))]", round),
+		join: quote.Fill(sqlFile("choose_parent"), quote.Fields{
+			"table":      c.table,
+			"key":        c.key,
+			"shared":     c.shared,
+			"wanted":     c.wanted,
+			"order":      order,
+			"limit":      limit,
+			"is_allowed": isAllowed,
+		}),
+	}
+}
+
+// choicesOnPath returns the choice of a parent through which a path ends at the wanted key, if the row may take another.
+func choicesOnPath(t *dataset.Table, path dataset.Path, wanted string, secured bool) []choice {
+	f := path.Via
+	reference := t.Column(f.Columns[0])
+	key := f.Referenced(reference.Name)
+	mayFormCycle := f.Parent == t && !key.IsInteger() && key.Form.Clock == nil // the keys do not rise with time
+	if !mayRedirect(t, reference, secured) || mayFormCycle {
+		return nil
+	}
+	return []choice{{reference: reference, table: f.Parent, key: f.KeyIdent(), shared: path.Last.ColumnIdent(), wanted: wanted,
+		isOwnTable: f.Parent == t}}
+}

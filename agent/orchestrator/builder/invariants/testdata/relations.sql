@@ -1,0 +1,30 @@
+-- Relations that no name or constraint reveals. The rows are from the 400 days before 2026-11-22.
+CREATE FUNCTION created(n bigint, total bigint) RETURNS timestamptz LANGUAGE sql IMMUTABLE AS
+$$ SELECT timestamptz '2026-11-22 09:00Z' - (total - n) * interval '9600 hours' / total $$;
+
+CREATE TABLE people (id int PRIMARY KEY, normalized text UNIQUE, login text UNIQUE, created_at timestamptz NOT NULL);
+INSERT INTO people SELECT n, upper(login), login, created(n - 1, 300)
+FROM generate_series(1, 300) n, translate(left(md5(n::text), 8), '0123456789', 'ghijklmnop') login;
+
+-- The body contains the login too, but has no fixed form from which it could be repaired.
+CREATE TABLE notices (id int PRIMARY KEY, person int NOT NULL REFERENCES people, token uuid UNIQUE, recipient text, link text,
+  payload jsonb, body text, created_at timestamptz NOT NULL);
+INSERT INTO notices SELECT 3 * id + k, id, token, login, '/it''s $$/' || login || '/' || token,
+  jsonb_build_object('kind', 'mail', 'to', jsonb_build_object('a b', 'Dear ' || login)), repeat('.', k) || login, created_at + k * interval '1 hour'
+FROM people, generate_series(0, 2) k, LATERAL (SELECT md5('token' || id || '/' || k)::uuid) t(token);
+
+-- A label must differ from all others, so it cannot follow a login that has two badges.
+CREATE TABLE badges (id int PRIMARY KEY, person int NOT NULL REFERENCES people, label text UNIQUE, created_at timestamptz NOT NULL);
+INSERT INTO badges SELECT id, id, login, created_at FROM people WHERE id % 3 = 0;
+
+-- A note is written by a member of its board's team, who can be much older than the team.
+CREATE TABLE teams (id int PRIMARY KEY, created_at timestamptz NOT NULL);
+INSERT INTO teams SELECT n, created(n - 1, 60) FROM generate_series(1, 60) n;
+CREATE TABLE members (team int REFERENCES teams, person int REFERENCES people, PRIMARY KEY (team, person));
+INSERT INTO members SELECT DISTINCT id, 1 + abs(hashint4(10 * id + k)) % (5 * id - 4) FROM teams, generate_series(1, 5) k;
+CREATE TABLE boards (id int PRIMARY KEY, team int NOT NULL REFERENCES teams, created_at timestamptz NOT NULL);
+INSERT INTO boards SELECT 2 * id + k, id, created_at FROM teams, generate_series(0, 1) k;
+CREATE TABLE notes (id serial PRIMARY KEY, board int NOT NULL REFERENCES boards, author int NOT NULL REFERENCES people,
+  created_at timestamptz NOT NULL);
+INSERT INTO notes (board, author, created_at) SELECT b.id, person, b.created_at + k * interval '1 day'
+FROM boards b JOIN members USING (team), generate_series(1, 2) k ORDER BY 3, 1, 2;
