@@ -61,6 +61,7 @@ type Index struct {
 	Name, Method               string
 	Constraint                 string // the constraint that owns the index, if any
 	Unique, Primary, Exclusion bool
+	Deferrable                 bool
 	NullsEqual, Valid          bool
 	Predicate                  string
 	Terms                      []string // the key columns and expressions as SQL

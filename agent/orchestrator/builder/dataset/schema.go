@@ -104,7 +104,7 @@ func (t *Table) define(c catalog.Table, place Relation, roots map[uint32]*Table)
 	t.Indexes = len(c.Indexes)
 	for _, x := range c.Indexes {
 		k := &Key{Name: x.Name, primary: x.Primary, Expression: slices.Contains(x.KeyColumns, ""),
-			Predicate: x.Predicate, Columns: x.Columns, NullsEqual: x.NullsEqual, Terms: x.Terms}
+			Predicate: x.Predicate, Columns: x.Columns, NullsEqual: x.NullsEqual, Terms: x.Terms, Deferrable: x.Deferrable}
 		if slices.ContainsFunc(x.Operators, func(operator string) bool { return operator != "=" }) {
 			t.Exclusions = append(t.Exclusions, k)
 		} else if x.Unique || x.Exclusion {

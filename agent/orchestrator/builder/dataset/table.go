@@ -61,6 +61,7 @@ type Key struct {
 	primary, Expression bool
 	Predicate           string
 	Columns             []string
+	Deferrable          bool
 	NullsEqual          bool     // NULLS NOT DISTINCT
 	Terms               []string // indexed columns and expressions
 }

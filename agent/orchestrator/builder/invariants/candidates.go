@@ -7,10 +7,11 @@ import (
 
 	"foreshadow/agent/orchestrator/builder/dataset"
 	"foreshadow/sql/quote"
+	"foreshadow/sql/types"
 )
 
-// rowRules returns the candidates within a row: the forms of its keys, and the order of its times.
-func rowRules(t *dataset.Table, secured bool) *group {
+// rowRules returns the candidates within a row: the forms of its keys, the order of its times, and its flags.
+func rowRules(sh *dataset.Schema, t *dataset.Table) *group {
 	g := &group{table: t}
 	for _, c := range t.Columns {
 		if c.Form.Pattern != "" {
@@ -32,13 +33,33 @@ func rowRules(t *dataset.Table, secured bool) *group {
 			}
 			r := timeOrder(earlier, "t", later)
 			r.text = "is at or after " + earlier.Name
-			if isCreation || !mayRepair(t, later, secured) {
+			if isCreation || !mayRepair(sh, t, later) {
 				r.repair = ""
 			}
 			g.rules = append(g.rules, r)
 		}
+		g.rules = append(g.rules, flagRules(sh, t, later)...)
 	}
 	return g
+}
+
+// flagRules returns the candidates that a boolean tells whether a time is set, if aging sets that time.
+func flagRules(sh *dataset.Schema, t *dataset.Table, event *dataset.Column) (rules []*rule) {
+	if !event.Aged || event.NotNull {
+		return nil
+	}
+
+	for _, flag := range dataset.Filter(t.Columns, func(c *dataset.Column) bool { return c.Is(types.Bool) && c != t.State }) {
+		for _, value := range []string{event.Trait("t"), "NOT " + event.Trait("t")} {
+			r := &rule{column: flag, text: "tells whether " + event.Name + " is set", holds: fmt.Sprintf("t.%s = (%s)", flag, value),
+				varies: "t." + flag.Ident(), isAged: true, repairsAll: true}
+			if mayRepair(sh, t, flag) {
+				r.repair = value
+			}
+			rules = append(rules, r)
+		}
+	}
+	return rules
 }
 
 // timeOrder returns the rule that a time of the row t does not precede one of another row, or of the same.
@@ -47,16 +68,8 @@ func timeOrder(earlier *dataset.Column, row string, later *dataset.Column) *rule
 		repair: later.FromTimestamp(earlier.At(row)), repairsAll: later.Aged}
 }
 
-// mayRepair reports whether a column can take another value without affecting a key or a row's visibility.
-func mayRepair(t *dataset.Table, c *dataset.Column, secured bool) bool {
-	mayControlVisibility := c.Pinned || !c.LastModified && (secured || c.InView)
-	isInKey := c == t.Time && slices.ContainsFunc(t.Columns, func(key *dataset.Column) bool { return key.Form.Clock != nil })
-	return t.Updatable(c) && !c.Excluded && !isInKey && !mayControlVisibility
-}
-
 // referenceRules returns the candidates between a row and the row that it refers to.
 func referenceRules(sh *dataset.Schema, t *dataset.Table, f *dataset.ForeignKey) *group {
-	secured := sh.Secured
 	parent := f.Parent
 	g := newJoinedGroup(t, parent, f.On("p", "t"))
 	if f.Period {
@@ -79,13 +92,16 @@ func referenceRules(sh *dataset.Schema, t *dataset.Table, f *dataset.ForeignKey)
 				text: fmt.Sprintf("equals %s of the row of %s in %s", other.Name, parent.Label(), reference.Name),
 				holds: fmt.Sprintf("CASE WHEN %s THEN %s IS NOT DISTINCT FROM %s END", exists, c.Comparable("t."+c.Ident()),
 					other.Comparable("p."+other.Ident()))}
-			if mayRepair(t, c, secured) || mayRedirect(t, c, secured) || mayRename(sh, t, c) {
-				r.repair = fmt.Sprintf("p.%s::text::%s", other, c.TypeName)
+			if mayRepair(sh, t, c) || mayRedirect(sh, t, c) || mayRename(sh, t, c) {
+				r.repair = assignable(c, "p."+other.Ident()+"::text")
 			}
 			own := t.Reference(c.Name)
+			if own == nil {
+				r.repairsIf = revealsNothing(t, c, parent, other)
+			}
 			last := parent.Reference(other.Name)
 			if own != nil && last != nil && own.IsPlain() && last.IsPlain() {
-				r.choices = choicesOnPath(t, dataset.Path{Via: f, Last: last}, "t."+c.Ident(), secured)
+				r.choices = choicesOnPath(sh, t, dataset.Path{Via: f, Last: last}, "t."+c.Ident())
 			}
 			g.rules = append(g.rules, r)
 		}
@@ -94,7 +110,7 @@ func referenceRules(sh *dataset.Schema, t *dataset.Table, f *dataset.ForeignKey)
 	if t.HasCreationTime() && parent.HasCreationTime() {
 		r := timeOrder(parent.Time, "p", t.Time)
 		r.text = fmt.Sprintf("is at or after the creation of the row of %s in %s", parent.Label(), reference.Name)
-		if !mayRepair(t, t.Time, secured) {
+		if !mayRepair(sh, t, t.Time) {
 			r.repair = ""
 		}
 		g.rules = append(g.rules, r)
@@ -104,14 +120,14 @@ func referenceRules(sh *dataset.Schema, t *dataset.Table, f *dataset.ForeignKey)
 
 // meetingRule returns the candidate that two parents of a row belong to the same row of a third table. The repair first changes the
 // reference to the smaller parent table, because the larger one usually owns the row.
-func meetingRule(t *dataset.Table, m dataset.Meeting, secured bool) *group {
+func meetingRule(sh *dataset.Schema, t *dataset.Table, m dataset.Meeting) *group {
 	if m.Second.Via.Parent.Rows > m.First.Via.Parent.Rows {
 		m = dataset.Meeting{First: m.Second, Second: m.First}
 	}
 	f := m.Second.Via
 	r := &rule{column: t.Column(f.Columns[0]), holds: m.First.Key("q") + " = " + m.Second.Key("p"), varies: m.First.Key("q"),
 		text: fmt.Sprintf("leads to the same row of %s as %s", m.Table().Label(), m.First.Via.Columns[0])}
-	r.choices = append(choicesOnPath(t, m.Second, m.First.Key("q"), secured), choicesOnPath(t, m.First, m.Second.Key("p"), secured)...)
+	r.choices = append(choicesOnPath(sh, t, m.Second, m.First.Key("q")), choicesOnPath(sh, t, m.First, m.Second.Key("p"))...)
 	return &group{table: t, related: []*dataset.Table{f.Parent, m.First.Via.Parent},
 		joins: m.First.Join("q") + m.Second.Join("p"), rules: []*rule{r}}
 }
@@ -135,20 +151,4 @@ func mayBeCopy(t *dataset.Table, c *dataset.Column, parent *dataset.Table, other
 	name := strings.ToLower(c.Name)
 	otherName := strings.ToLower(other.Name)
 	return strings.HasSuffix(name, otherName) || strings.HasSuffix(otherName, name)
-}
-
-// mayRename reports whether a text can take another value although it is in a key, because no reference depends on it.
-func mayRename(sh *dataset.Schema, t *dataset.Table, c *dataset.Column) bool {
-	isFree := !c.Generated && t.Reference(c.Name) == nil && !sh.IsReferenced(t, c) && !strings.Contains(t.PartitionKey, c.Name)
-	return c.IsText() && isFree && !sh.Secured && !c.InView
-}
-
-// mayRedirect reports whether a reference can take another parent without affecting a second reference, a parent's summary
-// or a row's visibility.
-func mayRedirect(t *dataset.Table, c *dataset.Column, secured bool) bool {
-	references := dataset.Filter(t.ForeignKeys, func(f *dataset.ForeignKey) bool { return slices.Contains(f.Columns, c.Name) })
-	if len(references) != 1 || !references[0].IsPlain() || c.Generated || c.InView || secured {
-		return false
-	}
-	return !slices.ContainsFunc(references[0].Parent.Derived, func(d *dataset.Derived) bool { return d.Ref == references[0] })
 }

@@ -1,6 +1,7 @@
 package invariants
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -26,17 +27,19 @@ func compositionRules(ctx context.Context, db *dataset.Session, sh *dataset.Sche
 	texts = dataset.Filter(texts, func(x *text) bool { return isDistinctive(x.values) })
 
 	mayWrite := func(x *text) bool {
-		return x.via == nil && (mayRepair(t, x.column, sh.Secured) || mayRename(sh, t, x.column))
+		return x.via == nil && (mayRepair(sh, t, x.column) || mayRename(sh, t, x.column))
 	}
 	// Of two equal texts, the one that comes first is the original. A key has new values, which a copy should follow.
 	rank := func(x *text) int {
 		switch {
-		case !mayWrite(x):
+		case x.via != nil:
 			return 0
-		case t.InKey(x.column.Name):
+		case !mayWrite(x):
 			return 1
+		case t.InKey(x.column.Name):
+			return 2
 		}
-		return 2
+		return 3
 	}
 	slices.SortStableFunc(texts, func(x, y *text) int { return rank(x) - rank(y) })
 
@@ -55,7 +58,7 @@ func compositionRules(ctx context.Context, db *dataset.Session, sh *dataset.Sche
 	var rules []*rule
 	var used []*text
 	for _, c := range found {
-		rules = append(rules, c.rules(mayWrite(c.whole))...)
+		rules = append(rules, c.rules(t, mayWrite(c.whole))...)
 		for _, p := range c.parts {
 			used = append(used, p.text)
 		}
@@ -85,11 +88,16 @@ type part struct {
 
 func (p part) sql() string { return p.function + "(" + p.text.sql() + `) COLLATE "C"` }
 
-// findParts returns the texts that whole contains, the longest first. Only an earlier text may equal it.
+// findParts returns the texts that whole contains, the longest first. Of two texts that contain each other, only the earlier
+// one is a part.
 func findParts(whole *text, earlier, later []*text) (parts []part) {
 	for i, x := range slices.Concat(earlier, later) {
 		p, ok := findPart(whole, x)
-		if ok && (i < len(earlier) || !isEqualIgnoringCase(whole, x)) {
+		if ok && i >= len(earlier) {
+			_, isMutual := findPart(x, whole)
+			ok = !isMutual
+		}
+		if ok {
 			parts = append(parts, p)
 		}
 	}
@@ -100,10 +108,6 @@ func findParts(whole *text, earlier, later []*text) (parts []part) {
 }
 
 func totalLength(values []string) int { return len(strings.Join(values, "")) }
-
-func isEqualIgnoringCase(x, y *text) bool {
-	return slices.EqualFunc(x.values, y.values, func(a, b string) bool { return a == "" || b == "" || strings.EqualFold(a, b) })
-}
 
 var conversions = map[string]func(string) string{"": strings.Clone, "lower": strings.ToLower, "upper": strings.ToUpper}
 
@@ -130,54 +134,48 @@ func findPart(whole, x *text) (part, bool) {
 type composition struct {
 	whole      *text
 	parts      []part
-	expression string // SQL that yields the text in nearly all rows, or ""
+	expression string // SQL that yields the text in all compared rows that have each part, or ""
 }
+
+// piece is a stretch of a text: a constant, or else SQL for a part.
+type piece struct{ constant, part string }
+
+func (p piece) sql() string { return cmp.Or(p.part, quote.Literal(p.constant)) }
 
 // compose takes the parts out of each value of whole. It omits a part that occurs only inside longer ones.
 func compose(whole *text, candidates []part) composition {
 	c := composition{whole: whole}
-	pieces := make([][]string, len(whole.values)) // constants at even positions, and SQL for the parts between them
+	rows := make([][]piece, len(whole.values))
 	for row, value := range whole.values {
-		pieces[row] = []string{value}
+		rows[row] = []piece{{constant: value}}
 	}
 	for _, p := range candidates {
-		if cut, ok := cutPart(pieces, p); ok {
-			pieces = cut
+		if cut, ok := cutPart(rows, p); ok {
+			rows = cut
 			c.parts = append(c.parts, p)
 		}
 	}
 
-	var expressions []string
-	for _, row := range dataset.Filter(pieces, func(row []string) bool { return len(row) == 2*len(c.parts)+1 }) {
-		for i := 0; i < len(row); i += 2 {
-			row[i] = quote.Literal(row[i])
-		}
-		expressions = append(expressions, strings.Join(row, " || "))
-	}
-	for _, e := range expressions {
-		equal := dataset.Filter(expressions, func(other string) bool { return other == e })
-		if len(equal) >= inspect.MinRows && float64(len(equal)) >= inspect.MatchThreshold*float64(len(expressions)) {
-			c.expression = e
-			break
-		}
+	complete := dataset.Filter(rows, func(pieces []piece) bool { return len(pieces) == 2*len(c.parts)+1 })
+	if forms := slices.CompactFunc(complete, slices.Equal); len(forms) == 1 {
+		c.expression = quote.Join(forms[0], " || ", piece.sql)
 	}
 	return c
 }
 
 // cutPart splits a constant of each row at the part. It fails if a row has the part in none of its constants.
-func cutPart(pieces [][]string, p part) (cut [][]string, ok bool) {
-	cut = slices.Clone(pieces)
+func cutPart(rows [][]piece, p part) (cut [][]piece, ok bool) {
+	cut = slices.Clone(rows)
 	for row, value := range p.converted {
-		isCut := value == ""
-		for i := 0; i < len(pieces[row]) && !isCut; i += 2 {
-			var before, after string
-			if before, after, isCut = strings.Cut(pieces[row][i], value); isCut {
-				cut[row] = slices.Replace(slices.Clone(pieces[row]), i, i+1, before, p.sql(), after)
-			}
+		if value == "" {
+			continue
 		}
-		if !isCut {
+		i := slices.IndexFunc(rows[row], func(x piece) bool { return strings.Contains(x.constant, value) })
+		if i < 0 {
 			return nil, false
 		}
+		before, after, _ := strings.Cut(rows[row][i].constant, value)
+		cut[row] = slices.Replace(slices.Clone(rows[row]), i, i+1, piece{constant: before}, piece{part: p.sql()}, piece{constant: after})
 	}
 	return cut, true
 }
@@ -188,25 +186,29 @@ func (c composition) isNamedCopy(t *dataset.Table) bool {
 	return p.via != nil && p.path == nil && slices.Equal(c.whole.values, p.values) && mayBeCopy(t, c.whole.column, p.via.Parent, p.column)
 }
 
-// rules returns the rule that the text equals its expression, and the weaker rule that it contains its parts.
-func (c composition) rules(mayWrite bool) (rules []*rule) {
+// rules returns the rule that the text contains its parts, and the stricter one that it equals its expression. Only the latter
+// has a repair.
+func (c composition) rules(t *dataset.Table, mayWrite bool) []*rule {
 	whole := c.whole.sql() + ` COLLATE "C"`
 	isSet := whole + " <> ''" + quote.Join(c.parts, "", func(p part) string { return " AND " + p.sql() + " <> ''" })
-	conditions := []string{quote.Join(c.parts, " AND ", func(p part) string { return fmt.Sprintf("strpos(%s, %s) > 0", whole, p.sql()) })}
-	if c.expression != "" {
-		conditions = slices.Insert(conditions, 0, whole+" = "+c.expression)
-	}
-
 	description := "repeats " + quote.Join(c.parts, " and ", part.describe)
 	if c.whole.path != nil {
 		description = "has a member that " + description
 	}
-	for _, condition := range conditions {
-		r := &rule{column: c.whole.column, text: description, holds: fmt.Sprintf("CASE WHEN %s THEN %s END", isSet, condition)}
-		if mayWrite && c.expression != "" {
-			r.repair = c.whole.written(c.expression)
-		}
-		rules = append(rules, r)
+	newRule := func(condition string) *rule {
+		return &rule{column: c.whole.column, text: description, holds: fmt.Sprintf("CASE WHEN %s THEN %s END", isSet, condition)}
 	}
-	return rules
+
+	contains := newRule(quote.Join(c.parts, " AND ", func(p part) string { return fmt.Sprintf("strpos(%s, %s) > 0", whole, p.sql()) }))
+	if c.expression == "" {
+		return []*rule{contains}
+	}
+
+	equals := newRule(whole + " = " + c.expression)
+	contains.stricter = equals
+	if mayWrite {
+		equals.repair = c.whole.written(c.expression)
+		equals.repairsIf = quote.Join(c.parts, " AND ", func(p part) string { return revealsNothing(t, c.whole.column, p.table, p.column) })
+	}
+	return []*rule{equals, contains}
 }

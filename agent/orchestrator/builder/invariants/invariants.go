@@ -27,7 +27,10 @@ type rule struct {
 	varies string // SQL for a value; if set, the rule counts only if the rows differ in it
 	isAged bool   // existing rows can break the rule too
 
+	stricter *rule // replaces this rule if the real rows obey it; may be nil
+
 	repair     string // SQL for a value that satisfies the rule, or ""
+	repairsIf  string // an SQL condition, or ""
 	repairsAll bool   // the repair may change existing rows
 
 	choices []choice // other parents that would satisfy the rule
@@ -93,7 +96,7 @@ func (c *Checker) findRules(ctx context.Context, db *dataset.Session, own *table
 	candidates = append(candidates, membershipRules(c.Schema, t)...)
 	for _, m := range t.MeetingPaths() {
 		if m.First.Via != nil {
-			candidates = append(candidates, meetingRule(t, m, c.Schema.Secured))
+			candidates = append(candidates, meetingRule(c.Schema, t, m))
 		}
 	}
 	ofStates, err := stateRules(ctx, db, c.Schema, t)
@@ -113,7 +116,7 @@ func (c *Checker) findRules(ctx context.Context, db *dataset.Session, own *table
 		}
 		candidates = append(candidates, composed)
 	}
-	candidates = append(candidates, rowRules(t, c.Schema.Secured)) // last, because other repairs can break them
+	candidates = append(candidates, rowRules(c.Schema, t)) // last, because other repairs can break them
 
 	for _, g := range candidates {
 		if t.NewRows == 0 {
@@ -166,7 +169,10 @@ func (g *group) keepObeyed(ctx context.Context, db *dataset.Session) error {
 	for i, r := range g.rules {
 		r.evidence = counts[i]
 	}
-	g.rules = dataset.Filter(g.rules, func(r *rule) bool { return r.evidence >= inspect.MinRows })
+	g.rules = dataset.Filter(g.rules, func(r *rule) bool {
+		isReplaced := r.stricter != nil && r.stricter.evidence >= inspect.MinRows
+		return r.evidence >= inspect.MinRows && !isReplaced
+	})
 	g.isSampled = g.table.IsSmallSamplePartial()
 	return nil
 }
@@ -236,8 +242,7 @@ func (g *group) findBroken(ctx context.Context, db *dataset.Session) error {
 		if g.isSampled {
 			tolerated = chanceViolations * v.checked / r.evidence
 		}
-		isRepeated := slices.ContainsFunc(g.broken, func(other violation) bool { return other.column == r.column && other.text == r.text })
-		if v.rows > tolerated && !isRepeated {
+		if v.rows > tolerated {
 			g.broken = append(g.broken, v)
 		}
 	}

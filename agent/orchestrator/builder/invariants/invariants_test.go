@@ -37,6 +37,7 @@ var relations = map[string]string{
 		JOIN people p ON p.id = n.person`,
 	"a member of a document": `SELECT bool_and(payload #>> '{to,"a b"}' = 'Dear ' || login AND payload ->> 'kind' = 'mail')
 		FROM notices n JOIN people p ON p.id = n.person`,
+	"a flag goes with its time": "SELECT bool_and(is_open = (closed_at IS NULL)) FROM notes",
 	"an author is a member": `SELECT bool_and(m.team IS NOT NULL) FROM notes n JOIN boards b ON b.id = n.board
 		LEFT JOIN members m ON m.team = b.team AND m.person = n.author`,
 }
@@ -54,20 +55,23 @@ func TestRelationsFoundByValueAreRepairedOrReported(t *testing.T) {
 	report := source.Build(t.Context(), t, "later", seed.Options{
 		Projection: dataset.Projection{From: now, To: now.AddDate(0, 0, 90), Targets: map[string]int64{
 			"public.people": 368, "public.notices": 1100, "public.teams": 74, "public.members": 368, "public.boards": 147,
-			"public.notes": 1500, "public.badges": 340,
+			"public.notes": 1500, "public.badges": 340, "public.tags": 340,
 		}},
 	})
 	source.Expect(t, "later", relations)
 	source.Expect(t, "later", map[string]string{
 		"a refused row does not keep the others from being repaired": `SELECT count(*) FILTER (WHERE label = login) = count(DISTINCT login)
 			AND count(*) > count(DISTINCT login) FROM badges b JOIN people p ON p.id = b.person`,
+		"real notes have been closed":   "SELECT max(closed_at) > '2026-11-23' FROM notes WHERE created_at < '2026-11-22'",
+		"a deferrable key stays unique": "SELECT count(DISTINCT label || '') = count(*) FROM tags",
 	})
 
 	var broken []string
 	for _, d := range report.Differences.Of(difference.BrokenRule) {
-		broken = append(broken, d.Subject())
+		broken = append(broken, d.Table+"."+d.Column)
 	}
-	want := []string{"column public.badges.label", "column public.badges.person", "column public.notices.body"}
+	want := []string{"public.badges.label", "public.badges.person", "public.notices.body", "public.notices.shown", "public.tags.label",
+		"public.tags.person"}
 	if slices.Sort(broken); !slices.Equal(broken, want) {
 		t.Errorf("broken rules = %v, want %v; the report is %v", broken, want, report.Rows)
 	}

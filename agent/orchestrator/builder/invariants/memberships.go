@@ -24,7 +24,7 @@ func membershipRules(sh *dataset.Schema, t *dataset.Table) (groups []*group) {
 					continue
 				}
 				for _, container := range pathsTo(t, toContainer, member, link) {
-					groups = append(groups, membership{link, member, toMember, toContainer, container}.group(t, sh.Secured))
+					groups = append(groups, membership{link, member, toMember, toContainer, container}.group(sh, t))
 				}
 			}
 		}
@@ -80,13 +80,14 @@ type membership struct {
 	container             dataset.Path
 }
 
-func (m membership) group(t *dataset.Table, secured bool) *group {
+func (m membership) group(sh *dataset.Schema, t *dataset.Table) *group {
 	reference := t.Column(m.member.Columns[0])
 	container := m.container.Key("q")
 	r := &rule{column: reference, varies: container,
 		text:  fmt.Sprintf("is paired with the row's %s in %s", m.toContainer.Parent.Label(), m.link.Label()),
 		holds: fmt.Sprintf("CASE WHEN ROW(t.%s, %s) IS NOT NULL THEN p.member IS NOT NULL END", reference, container)}
-	if mayRedirect(t, reference, secured) && m.member.Parent != t {
+	mayOfferOrphans := m.toMember.Inferred && !m.member.Inferred
+	if mayRedirect(sh, t, reference) && m.member.Parent != t && !mayOfferOrphans {
 		r.choices = []choice{{reference: reference, table: m.link, key: m.toMember.ColumnIdent(), shared: m.toContainer.ColumnIdent(),
 			wanted: container, prefersOld: true}}
 	}

@@ -1,6 +1,7 @@
 package invariants
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -13,31 +14,41 @@ const maxRepairRounds = 3
 
 // repairTables checks and repairs the tables, parents first. It returns those that it has changed.
 func (c *Checker) repairTables(ctx context.Context) (map[*dataset.Table]bool, error) {
-	var tables []*dataset.Table
-	for _, own := range c.tables {
-		tables = append(tables, own.table)
-	}
-	changed := make([]bool, len(tables))
-	err := c.DB.EachTable(ctx, tables, func(ctx context.Context, db *dataset.Session, i int) error {
-		for round, again := 0, true; again && round < maxRepairRounds; round++ {
-			again = false
-			for _, g := range c.tables[i].groups {
-				repaired, err := g.checkAndRepair(ctx, db, round)
-				if err := db.Tolerate(g.table, err); err != nil {
-					return fmt.Errorf("check the rules of %s: %w", g.table.Label(), err)
-				}
-				again = again || repaired
+	changed := make([]bool, len(c.tables))
+	jobs := make([]dataset.Job, len(c.tables))
+	for i, own := range c.tables {
+		jobs[i] = dataset.TableJob(own.table, func(ctx context.Context, db *dataset.Session) (err error) {
+			changed[i], err = own.repair(ctx, db)
+			return err
+		})
+		for _, g := range own.groups {
+			for _, related := range g.related {
+				jobs[i].Reads = append(jobs[i].Reads, related)
 			}
-			changed[i] = changed[i] || again
 		}
-		return nil
-	})
+	}
+	err := c.DB.RunJobs(ctx, jobs)
 
 	isChanged := map[*dataset.Table]bool{}
-	for i, t := range tables {
-		isChanged[t] = changed[i]
+	for i, own := range c.tables {
+		isChanged[own.table] = changed[i]
 	}
 	return isChanged, err
+}
+
+func (own *tableRules) repair(ctx context.Context, db *dataset.Session) (isChanged bool, err error) {
+	for round, again := 0, true; again && round < maxRepairRounds; round++ {
+		again = false
+		for _, g := range own.groups {
+			repaired, err := g.checkAndRepair(ctx, db, round)
+			if err := db.Tolerate(g.table, err); err != nil {
+				return isChanged, fmt.Errorf("check the rules of %s: %w", g.table.Label(), err)
+			}
+			again = again || repaired
+		}
+		isChanged = isChanged || again
+	}
+	return isChanged, nil
 }
 
 func (g *group) checkAndRepair(ctx context.Context, db *dataset.Session, round int) (repaired bool, err error) {
@@ -81,7 +92,7 @@ func (r *rule) repairs(round int) (repairs []repair) {
 // apply repairs all rows at once. If a constraint refuses one of them, it repairs the others one by one.
 func (g *group) apply(ctx context.Context, db *dataset.Session, broken *rule, r repair) (isChanged bool, err error) {
 	newValues := quote.Fill(`SELECT t.tableoid AS rel, t.ctid AS tid, {value} AS value FROM {table} t{joins} {join}
-		WHERE ({repairs_all} OR {is_new}) AND NOT ({holds})`, quote.Fields{
+		WHERE ({repairs_all} OR {is_new}) AND NOT ({holds}) AND {is_allowed}`, quote.Fields{
 		"value":       r.value,
 		"table":       g.table,
 		"joins":       g.joins,
@@ -89,6 +100,7 @@ func (g *group) apply(ctx context.Context, db *dataset.Session, broken *rule, r 
 		"repairs_all": broken.repairsAll,
 		"is_new":      g.table.IsNew("t"),
 		"holds":       broken.holds,
+		"is_allowed":  cmp.Or(broken.repairsIf, "true"),
 	})
 	tag, err := db.Exec(ctx, quote.Fill(`UPDATE {table} target SET {column} = repaired.value FROM ({new_values}) repaired
 		WHERE target.tableoid = repaired.rel AND target.ctid = repaired.tid`,
@@ -97,7 +109,7 @@ func (g *group) apply(ctx context.Context, db *dataset.Session, broken *rule, r 
 		return tag.RowsAffected() > 0, err
 	}
 
-	body := quote.Fill(sqlFile("repair_each_row"), quote.Fields{"table": g.table, "column": r.column, "new_values": newValues})
+	body := quote.Fill(sqlFile("repair_each_row"), quote.Fields{"column": quote.Literal(r.column.Name), "new_values": newValues})
 	return true, db.Run(ctx, "DO "+quote.Literal(body))
 }
 
@@ -145,12 +157,12 @@ func (c choice) repair(round int) repair {
 }
 
 // choicesOnPath returns the choice of a parent through which a path ends at the wanted key, if the row may take another.
-func choicesOnPath(t *dataset.Table, path dataset.Path, wanted string, secured bool) []choice {
+func choicesOnPath(sh *dataset.Schema, t *dataset.Table, path dataset.Path, wanted string) []choice {
 	f := path.Via
 	reference := t.Column(f.Columns[0])
 	key := f.Referenced(reference.Name)
 	mayFormCycle := f.Parent == t && !key.IsInteger() && key.Form.Clock == nil // the keys do not rise with time
-	if !mayRedirect(t, reference, secured) || mayFormCycle {
+	if !mayRedirect(sh, t, reference) || mayFormCycle {
 		return nil
 	}
 	return []choice{{reference: reference, table: f.Parent, key: f.KeyIdent(), shared: path.Last.ColumnIdent(), wanted: wanted,

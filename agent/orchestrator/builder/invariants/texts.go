@@ -26,6 +26,7 @@ const (
 
 // text is a column or a JSON member, in the row t or in one of its parents.
 type text struct {
+	table  *dataset.Table
 	column *dataset.Column
 	path   []string            // of a member
 	via    *dataset.ForeignKey // to the parent; nil for the row t
@@ -50,7 +51,7 @@ func (x *text) describe() string {
 	if x.via == nil {
 		return name
 	}
-	return fmt.Sprintf("%s of the row of %s in %s", name, x.via.Parent.Label(), x.via.Columns[0])
+	return fmt.Sprintf("%s of the row of %s in %s", name, x.table.Label(), x.via.Columns[0])
 }
 
 // written returns SQL for the column after the text has been given a value.
@@ -58,7 +59,7 @@ func (x *text) written(value string) string {
 	if x.path != nil {
 		value = fmt.Sprintf("jsonb_set(t.%s::jsonb, ARRAY[%s], to_jsonb(%s))", x.column, quote.List(x.path, quote.Literal), value)
 	}
-	return fmt.Sprintf("(%s)::%s", value, x.column.TypeName)
+	return assignable(x.column, value)
 }
 
 // textsOf returns the columns of a row that can hold texts, without their values.
@@ -66,7 +67,7 @@ func textsOf(t *dataset.Table, via *dataset.ForeignKey, row string) (texts []*te
 	for _, c := range t.Columns {
 		isKnownToChild := via != nil && slices.Contains(via.RefColumns, c.Name)
 		if (c.IsText() || c.Is(types.UUID) || c.IsJSON()) && !c.Excluded && !isKnownToChild {
-			texts = append(texts, &text{column: c, via: via, row: row})
+			texts = append(texts, &text{table: t, column: c, via: via, row: row})
 		}
 	}
 	return texts
@@ -80,7 +81,7 @@ func joinParents(t *dataset.Table, texts []*text) *group {
 		if !isJoined[x.row] {
 			isJoined[x.row] = true
 			g.joins += dataset.Path{Via: x.via}.Join(x.row)
-			g.related = append(g.related, x.via.Parent)
+			g.related = append(g.related, x.table)
 		}
 	}
 	return g
@@ -137,7 +138,7 @@ func (x *text) members() []*text {
 		if s, ok := value.(string); ok && path != nil {
 			key := strings.Join(path, "\x00")
 			if byPath[key] == nil {
-				byPath[key] = &text{column: x.column, path: path, via: x.via, row: x.row, values: make([]string, len(x.values))}
+				byPath[key] = &text{table: x.table, column: x.column, path: path, via: x.via, row: x.row, values: make([]string, len(x.values))}
 			}
 			byPath[key].values[row] = s
 		}

@@ -37,6 +37,7 @@ WITH RECURSIVE relations AS (
   SELECT i.indrelid, json_agg(json_build_object(
     'Name', x.relname, 'Method', m.amname, 'Constraint', k.conname, 'Options', x.reloptions,
     'Unique', i.indisunique, 'Primary', i.indisprimary, 'Exclusion', i.indisexclusion, 'Valid', i.indisvalid,
+    'Deferrable', NOT i.indimmediate,
     'NullsEqual', (to_jsonb(i) ->> 'indnullsnotdistinct')::boolean, -- from version 15 on
     'Predicate', pg_get_expr(i.indpred, i.indrelid),
     'Terms', ARRAY(SELECT pg_get_indexdef(i.indexrelid, n, false) FROM generate_series(1, i.indnkeyatts) n ORDER BY n),

@@ -4,7 +4,7 @@ $$ SELECT timestamptz '2026-11-22 09:00Z' - (total - n) * interval '9600 hours' 
 
 CREATE TABLE people (id int PRIMARY KEY, normalized text UNIQUE, login text UNIQUE, created_at timestamptz NOT NULL);
 INSERT INTO people SELECT n, upper(login), login, created(n - 1, 300)
-FROM generate_series(1, 300) n, translate(left(md5(n::text), 8), '0123456789', 'ghijklmnop') login;
+FROM generate_series(1, 300) n, initcap(translate(left(md5(n::text), 6 + n % 5), '0123456789', 'ghijklmnop')) login;
 
 -- The body contains the login too, but has no fixed form from which it could be repaired.
 CREATE TABLE notices (id int PRIMARY KEY, person int NOT NULL REFERENCES people, token uuid UNIQUE, recipient text, link text,
@@ -13,9 +13,18 @@ INSERT INTO notices SELECT 3 * id + k, id, token, login, '/it''s $$/' || login |
   jsonb_build_object('kind', 'mail', 'to', jsonb_build_object('a b', 'Dear ' || login)), repeat('.', k) || login, created_at + k * interval '1 hour'
 FROM people, generate_series(0, 2) k, LATERAL (SELECT md5('token' || id || '/' || k)::uuid) t(token);
 
--- A label must differ from all others, so it cannot follow a login that has two badges.
+-- A role may read this copy of the login, but not the original.
+ALTER TABLE notices ADD COLUMN shown text;
+UPDATE notices SET shown = recipient;
+GRANT SELECT (shown) ON notices TO pg_monitor;
+
+-- A label must differ from all others, so it cannot follow a login that has two badges. A build would not
+-- notice the duplicates in a deferrable key.
 CREATE TABLE badges (id int PRIMARY KEY, person int NOT NULL REFERENCES people, label text UNIQUE, created_at timestamptz NOT NULL);
 INSERT INTO badges SELECT id, id, login, created_at FROM people WHERE id % 3 = 0;
+
+CREATE TABLE tags (LIKE badges, PRIMARY KEY (id), FOREIGN KEY (person) REFERENCES people, UNIQUE (label) DEFERRABLE);
+INSERT INTO tags TABLE badges;
 
 -- A note is written by a member of its board's team, who can be much older than the team.
 CREATE TABLE teams (id int PRIMARY KEY, created_at timestamptz NOT NULL);
@@ -28,3 +37,9 @@ CREATE TABLE notes (id serial PRIMARY KEY, board int NOT NULL REFERENCES boards,
   created_at timestamptz NOT NULL);
 INSERT INTO notes (board, author, created_at) SELECT b.id, person, b.created_at + k * interval '1 day'
 FROM boards b JOIN members USING (team), generate_series(1, 2) k ORDER BY 3, 1, 2;
+
+-- A note is closed after 20 to 50 days.
+DELETE FROM notes WHERE created_at > '2026-11-22';
+ALTER TABLE notes ADD COLUMN is_open boolean, ADD COLUMN closed_at timestamptz;
+UPDATE notes SET closed_at = created_at + (20 + id % 30) * interval '1 day';
+UPDATE notes SET is_open = closed_at > '2026-11-22', closed_at = CASE WHEN closed_at <= '2026-11-22' THEN closed_at END;
