@@ -148,6 +148,10 @@ func (t *treeCopy) copyDir(ctx context.Context, dir string) error {
 
 // list returns the entries of an original directory that the copy must have, sorted by name.
 func (t *treeCopy) list(dir string) ([]fs.DirEntry, error) {
+	if t.online && dir == "pg_replslot" { // half of a slot that another copy is dropping would prevent the start
+		return nil, nil
+	}
+
 	entries, err := os.ReadDir(filepath.Join(t.from, dir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -163,9 +167,9 @@ func (t *treeCopy) list(dir string) ([]fs.DirEntry, error) {
 		name := entry.Name()
 		fork, _, _ := strings.Cut(name, ".")
 		node := strings.TrimSuffix(strings.TrimSuffix(fork, "_fsm"), "_vm")
-		isDiscarded := unlogged[node] || name == "postmaster.pid" || name == "postmaster.opts"
+		isDiscarded := unlogged[node] || name == "postmaster.opts"
 		isSpecial := !entry.IsDir() && !entry.Type().IsRegular()
-		return isSpecial || t.online && isDiscarded
+		return isSpecial || name == "postmaster.pid" || t.online && isDiscarded
 	}), nil
 }
 

@@ -135,12 +135,23 @@ func patchData(ctx context.Context, out, in *os.File, size int64) error {
 			if bytes.Equal(want[start:end], have[start:end]) {
 				continue
 			}
-			if _, err := out.WriteAt(want[start:end], offset+start); err != nil {
+			if err := restoreBlock(out, in, want[start:end], offset+start); err != nil {
 				return err
 			}
 		}
 	}
 	return ctx.Err()
+}
+
+// restoreBlock writes a block of the original. If the original has a hole there, it makes one if the file system can.
+func restoreBlock(out, in *os.File, block []byte, offset int64) error {
+	length := int64(len(block))
+	isHole := bytes.Count(block, []byte{0}) == len(block) && nextData(in, offset, offset+length) >= offset+length
+	if isHole && unix.Fallocate(int(out.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, offset, length) == nil {
+		return nil
+	}
+	_, err := out.WriteAt(block, offset)
+	return err
 }
 
 // nextData returns the first position from offset on that may not be in a hole, or else size.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -142,5 +143,52 @@ func TestPatchWritesOnlyDifferingBlocks(t *testing.T) {
 	var st unix.Stat_t
 	if err := unix.Stat(to, &st); err != nil || st.Blocks*512 >= compareSize {
 		t.Errorf("%d bytes are allocated (%v), want about three blocks", st.Blocks*512, err)
+	}
+}
+
+func TestPatchRestoresHoles(t *testing.T) {
+	t.Parallel()
+	const size = 2 * compareSize
+	from, to := filepath.Join(t.TempDir(), "from"), filepath.Join(t.TempDir(), "to")
+	err := errors.Join(os.WriteFile(from, nil, 0o600), os.Truncate(from, size), os.WriteFile(to, bytes.Repeat([]byte{1}, size), 0o600))
+	if err := errors.Join(err, patchFile(t.Context(), from, to, size)); err != nil {
+		t.Fatal(err)
+	}
+
+	if got, err := os.ReadFile(to); err != nil || !bytes.Equal(got, make([]byte, size)) {
+		t.Errorf("the patched file has %d bytes and differs (%v), want %d zeros", len(got), err, size)
+	}
+	var st unix.Stat_t
+	if err := unix.Stat(to, &st); err != nil || st.Blocks*512 > blockSize {
+		t.Errorf("%d bytes are allocated (%v), want none", st.Blocks*512, err)
+	}
+}
+
+func TestOnlineCopyOmitsReplicationSlots(t *testing.T) {
+	t.Parallel()
+	from, to := t.TempDir(), &Copy{Dir: t.TempDir()}
+	if err := os.MkdirAll(filepath.Join(from, "pg_replslot", "copy_1"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := (&treeCopy{from: from, to: to, owner: &account{}, online: true}).run(t.Context(), "."); err != nil {
+		t.Fatal(err)
+	}
+	if slots, err := os.ReadDir(filepath.Join(to.Dir, "pg_replslot")); err != nil || len(slots) > 0 {
+		t.Errorf("slots of the copy = %v, %v; want an empty directory", slots, err)
+	}
+}
+
+func TestProcessIsKilledInALinkedDirectory(t *testing.T) {
+	t.Parallel()
+	link := filepath.Join(t.TempDir(), "link")
+	orphan := exec.CommandContext(t.Context(), "sleep", "60")
+	orphan.Dir = t.TempDir()
+	if err := errors.Join(os.Symlink(orphan.Dir, link), orphan.Start()); err != nil {
+		t.Fatal(err)
+	}
+
+	KillProcessesIn(link)
+	if err := orphan.Wait(); err == nil {
+		t.Error("the process ended by itself, want it killed")
 	}
 }

@@ -19,14 +19,20 @@ import (
 func postmasterPID(dir string) int {
 	pid, _, _ := readLock(dir)
 	// After a crash, the PID in the lock file may have been reused.
-	cwd, err := os.Stat(fmt.Sprintf("/proc/%d/cwd", pid))
-	if err != nil {
-		return 0
-	}
-	if info, err := os.Stat(dir); err != nil || !os.SameFile(cwd, info) { // dir may be a symbolic link
+	if !worksIn(pid, dir) {
 		return 0
 	}
 	return pid
+}
+
+// worksIn reports whether dir, which may contain symbolic links, is known to be the working directory of a process.
+func worksIn(pid int, dir string) bool {
+	cwd, err := os.Stat(fmt.Sprintf("/proc/%d/cwd", pid))
+	if err != nil {
+		return false
+	}
+	info, err := os.Stat(dir)
+	return err == nil && os.SameFile(cwd, info)
 }
 
 // readLock reads postmaster.pid: the PID (0 if none), the start time in whole seconds, and the status (starting, ready,
@@ -154,7 +160,7 @@ func (s *Server) Freeze(but int) (thaw func()) {
 // KillProcessesIn kills leftover processes, such as a restore command, whose working directory is dir.
 func KillProcessesIn(dir string) {
 	for _, pid := range allPIDs() {
-		if cwd, err := os.Readlink(fmt.Sprintf("/proc/%d/cwd", pid)); err == nil && cwd == dir && pid != os.Getpid() {
+		if pid != os.Getpid() && worksIn(pid, dir) {
 			_ = syscall.Kill(pid, syscall.SIGKILL)
 			waitGone(context.Background(), pid)
 		}

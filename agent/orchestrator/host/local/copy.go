@@ -68,6 +68,9 @@ func (s *server) TakeFiles(ctx context.Context, name string) error {
 	if err := used.discardProcesses(ctx); err != nil {
 		return err
 	}
+	if _, err := os.Stat(used.path("postmaster.pid")); err == nil { // a backend that has outlived its postmaster prevents a start
+		return fmt.Errorf("a process may still use the files of server %q", name)
+	}
 	if err := os.Rename(used.dir(), s.dir()); err != nil {
 		return err
 	}
