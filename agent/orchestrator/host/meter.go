@@ -12,14 +12,17 @@ type Meter interface {
 }
 
 // CPUTimes is how long a process has run, and how long it was ready to run but had to wait for a CPU.
-type CPUTimes struct{ Running, Waiting time.Duration }
+type CPUTimes struct {
+	Running, Waiting time.Duration
+	ReadBytes        int64 // from the disk rather than the page cache
+}
 
 // Since returns the increase since an earlier reading, or zeros if either is unknown.
 func (t CPUTimes) Since(earlier CPUTimes) CPUTimes {
 	if earlier == (CPUTimes{}) {
 		return CPUTimes{}
 	}
-	return CPUTimes{max(0, t.Running-earlier.Running), max(0, t.Waiting-earlier.Waiting)}
+	return CPUTimes{max(0, t.Running-earlier.Running), max(0, t.Waiting-earlier.Waiting), max(0, t.ReadBytes-earlier.ReadBytes)}
 }
 
 // Usage is the cumulative CPU time of a host, and the part of it that one server has used.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"foreshadow/agent/orchestrator/host"
@@ -18,6 +19,10 @@ type Meter func() int
 func (Meter) CPUTimes(_ context.Context, backend uint32) (t host.CPUTimes, _ error) {
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", backend))
 	_, _ = fmt.Sscan(string(text), &t.Running, &t.Waiting)
+
+	text, _ = os.ReadFile(fmt.Sprintf("/proc/%d/io", backend))
+	_, count, _ := strings.Cut(string(text), "\nread_bytes:")
+	_, _ = fmt.Sscan(count, &t.ReadBytes)
 	return t, nil
 }
 

@@ -30,8 +30,8 @@ func (j *judgment) judgeLocks() {
 			continue
 		}
 		if what := j.blockedBy(h); what != "" {
-			j.recordBlock(h.Step, verdict, fmt.Sprintf("blocks %s, holding %s on %s for %s", what, h.Mode, h.Relation,
-				units.Duration(h.Held)))
+			j.recordBlock(h.Step, verdict, fmt.Sprintf("blocks %s, holding %s on %s for %s%s", what, h.Mode, h.Relation,
+				units.Duration(h.Held), h.diskRemark(j.MaxBlock)))
 		}
 	}
 
@@ -86,6 +86,18 @@ func (h LockHold) verdict(limit time.Duration) string {
 		return rehearsal.Unknown
 	}
 	return rehearsal.Pass
+}
+
+// minRemarkableRead is more than the catalog pages that a statement reads.
+const minRemarkableRead = 4 << 20
+
+// diskRemark returns a suffix for a hold that may have exceeded the limit only because the table was not in memory, as in a
+// spare copy that was idle for long. Otherwise it returns "".
+func (h LockHold) diskRemark(limit time.Duration) string {
+	if h.Used.Running > limit || h.Used.ReadBytes < minRemarkableRead {
+		return ""
+	}
+	return fmt.Sprintf(" (it read %s from disk, and may be faster if the primary has the table in memory)", units.Size(h.Used.ReadBytes))
 }
 
 // blockedBy describes the calls that a lock blocks, or returns "" if no known statement conflicts with it.

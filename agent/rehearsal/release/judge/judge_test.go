@@ -257,6 +257,7 @@ func TestLocksFailOnlyIfTheyBlockTheLoad(t *testing.T) {
 
 	checkVerdicts(t, Script, []verdictCase{
 		{"above the limit", exclusive, fail, "blocks reads and writes"},
+		{"read from disk", all(exclusive, func(r *Record) { r.Holds[0].Used.ReadBytes = 1 << 30 }), fail, "from disk, and may be faster"},
 		{"at the limit", holds(risk.AccessExclusive, 1000*ms), pass, "set lock_timeout"},
 		{"too short to be polled", func(r *Record) {
 			r.Contention.Requests = []LockRequest{{OID: ordersOID, Mode: "AccessExclusiveLock"}}
