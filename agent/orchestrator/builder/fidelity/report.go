@@ -17,6 +17,7 @@ const (
 	CheckDerived  = "derived column"
 	CheckInferred = "inferred reference"
 	CheckRule     = "rule not kept"
+	CheckRules    = "rules checked"
 	CheckNote     = "note"
 )
 

@@ -18,6 +18,9 @@ const minDistinctRows = 200
 // distribution matters more.
 var identifierName = regexp.MustCompile(`(?i)(^|_)(id|no|nr|num|number|code|ref)$`)
 
+// emailName matches the names of addresses, by which applications find a user even without an index.
+var emailName = regexp.MustCompile(`(?i)e_?mail(_?address)?$`)
+
 // mayRenew reports whether a column can get new values that no other part of the plan determines.
 func (t *table) mayRenew(c *dataset.Column) bool {
 	isPath := t.paths[c.Name] != (path{}) || t.lineages[c.Name] != nil
@@ -30,7 +33,7 @@ func (t *table) mayRenew(c *dataset.Column) bool {
 func (p keyPlanner) planDistinctColumns(ctx context.Context, t *table) (err error) {
 	for _, c := range dataset.Filter(t.Columns, t.mayRenew) {
 		var distinct bool
-		if slices.Contains(t.Lookups, c.Name) && !c.IsInteger() {
+		if (slices.Contains(t.Lookups, c.Name) || emailName.MatchString(c.Name)) && !c.IsInteger() {
 			distinct, err = p.distinct(ctx, t, c, inspect.MinRows)
 		} else if t.Rows >= minDistinctRows {
 			err = p.db.Scan(ctx, quote.Fill(sqlFile("distinct_column"), quote.Fields{"column": c, "sample": t.Sample(),

@@ -62,7 +62,8 @@ func (in Inspector) inferReferences(ctx context.Context, t *dataset.Table) error
 			noun = "item"
 		}
 		namesake := in.keyNames[[2]string{t.Schema, c.Name}]
-		if noun == "" && namesake == nil || c.Generated || t.Reference(c.Name) != nil {
+		isNumberedBySequence := c == t.Identifier() && strings.HasPrefix(c.Expression, "nextval(")
+		if noun == "" && namesake == nil || c.Generated || isNumberedBySequence || t.Reference(c.Name) != nil {
 			continue
 		}
 

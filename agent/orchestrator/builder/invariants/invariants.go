@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/agent/orchestrator/builder/fidelity"
 	"foreshadow/agent/orchestrator/builder/inspect"
 	"foreshadow/agent/postgres/catalog"
 )
@@ -191,6 +192,8 @@ func (c *Checker) Check(ctx context.Context) error {
 		return err
 	}
 
+	c.reportScope()
+
 	// A repair can break a rule that was checked before it.
 	return c.DB.RunParallel(ctx, len(c.tables), func(ctx context.Context, db *dataset.Session, i int) error {
 		for _, g := range c.tables[i].groups {
@@ -206,6 +209,14 @@ func (c *Checker) Check(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// reportScope says what an instance without a broken rule does not prove.
+func (c *Checker) reportScope() {
+	if slices.ContainsFunc(c.Schema.Tables, func(t *dataset.Table) bool { return t.Grown }) {
+		c.DB.Report.Add("", fidelity.CheckRules, "only simple ones: generated rows can break other rules of the application, "+
+			"such as ranks, conditional counts, or periods that must not overlap")
+	}
 }
 
 // violation counts the rows that break a rule.

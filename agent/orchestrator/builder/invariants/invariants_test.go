@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/agent/orchestrator/builder/fidelity"
 	"foreshadow/agent/orchestrator/builder/seed"
 	"foreshadow/agent/orchestrator/builder/seed/seedtest"
 	"foreshadow/agent/orchestrator/difference"
@@ -38,6 +39,7 @@ var relations = map[string]string{
 	"a member of a document": `SELECT bool_and(payload #>> '{to,"a b"}' = 'Dear ' || login AND payload ->> 'kind' = 'mail')
 		FROM notices n JOIN people p ON p.id = n.person`,
 	"a flag goes with its time": "SELECT bool_and(is_open = (closed_at IS NULL)) FROM notes",
+	"addresses are distinct":    "SELECT count(DISTINCT email) = count(*) FROM teams",
 	"an author is a member": `SELECT bool_and(m.team IS NOT NULL) FROM notes n JOIN boards b ON b.id = n.board
 		LEFT JOIN members m ON m.team = b.team AND m.person = n.author`,
 }
@@ -55,15 +57,16 @@ func TestRelationsFoundByValueAreRepairedOrReported(t *testing.T) {
 	report := source.Build(t.Context(), t, "later", seed.Options{
 		Projection: dataset.Projection{From: now, To: now.AddDate(0, 0, 90), Targets: map[string]int64{
 			"public.people": 368, "public.notices": 1100, "public.teams": 74, "public.members": 368, "public.boards": 147,
-			"public.notes": 1500, "public.badges": 340, "public.tags": 340,
+			"public.notes": 1500, "public.badges": 340, "public.tags": 340, "public.logouts": 90,
 		}},
 	})
 	source.Expect(t, "later", relations)
 	source.Expect(t, "later", map[string]string{
 		"a refused row does not keep the others from being repaired": `SELECT count(*) FILTER (WHERE label = login) = count(DISTINCT login)
 			AND count(*) > count(DISTINCT login) FROM badges b JOIN people p ON p.id = b.person`,
-		"real notes have been closed":   "SELECT max(closed_at) > '2026-11-23' FROM notes WHERE created_at < '2026-11-22'",
-		"a deferrable key stays unique": "SELECT count(DISTINCT label || '') = count(*) FROM tags",
+		"real notes have been closed":    "SELECT max(closed_at) > '2026-11-23' FROM notes WHERE created_at < '2026-11-22'",
+		"unrelated keys grow separately": "SELECT (SELECT count(*) FROM logins) = 40 AND count(*) = 90 FROM logouts",
+		"a deferrable key stays unique":  "SELECT count(DISTINCT label || '') = count(*) FROM tags",
 	})
 
 	var broken []string
@@ -74,6 +77,9 @@ func TestRelationsFoundByValueAreRepairedOrReported(t *testing.T) {
 		"public.tags.person"}
 	if slices.Sort(broken); !slices.Equal(broken, want) {
 		t.Errorf("broken rules = %v, want %v; the report is %v", broken, want, report.Rows)
+	}
+	if !slices.ContainsFunc(report.Rows, func(r fidelity.Row) bool { return r.CheckName == fidelity.CheckRules }) {
+		t.Errorf("the report is %v, want it to say which rules are not checked", report.Rows)
 	}
 }
 

@@ -27,8 +27,8 @@ CREATE TABLE tags (LIKE badges, PRIMARY KEY (id), FOREIGN KEY (person) REFERENCE
 INSERT INTO tags TABLE badges;
 
 -- A note is written by a member of its board's team, who can be much older than the team.
-CREATE TABLE teams (id int PRIMARY KEY, created_at timestamptz NOT NULL);
-INSERT INTO teams SELECT n, created(n - 1, 60) FROM generate_series(1, 60) n;
+CREATE TABLE teams (id int PRIMARY KEY, created_at timestamptz NOT NULL, email text);
+INSERT INTO teams SELECT n, created(n - 1, 60), 'team' || n || '@example.com' FROM generate_series(1, 60) n;
 CREATE TABLE members (team int REFERENCES teams, person int REFERENCES people, PRIMARY KEY (team, person));
 INSERT INTO members SELECT DISTINCT id, 1 + abs(hashint4(10 * id + k)) % (5 * id - 4) FROM teams, generate_series(1, 5) k;
 CREATE TABLE boards (id int PRIMARY KEY, team int NOT NULL REFERENCES teams, created_at timestamptz NOT NULL);
@@ -43,3 +43,9 @@ DELETE FROM notes WHERE created_at > '2026-11-22';
 ALTER TABLE notes ADD COLUMN is_open boolean, ADD COLUMN closed_at timestamptz;
 UPDATE notes SET closed_at = created_at + (20 + id % 30) * interval '1 day';
 UPDATE notes SET is_open = closed_at > '2026-11-22', closed_at = CASE WHEN closed_at <= '2026-11-22' THEN closed_at END;
+
+-- These keys have the same name and numbers, but are unrelated.
+CREATE TABLE logins (history_id serial PRIMARY KEY);
+CREATE TABLE logouts (history_id serial PRIMARY KEY);
+INSERT INTO logins SELECT FROM generate_series(1, 40);
+INSERT INTO logouts SELECT FROM generate_series(1, 30);
