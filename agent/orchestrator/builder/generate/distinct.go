@@ -25,7 +25,8 @@ var emailName = regexp.MustCompile(`(?i)e_?mail(_?address)?$`)
 func (t *table) mayRenew(c *dataset.Column) bool {
 	isPath := t.paths[c.Name] != (path{}) || t.lineages[c.Name] != nil
 	isIdentifier := c.Is(types.Int4, types.Int8) && identifierName.MatchString(c.Name)
-	return (c.IsText() || c.Is(types.UUID) || isIdentifier) && !isPath && !c.Checked && t.Updatable(c)
+	isCredential := c.NameContains("password", "passwd", "salt") && !c.NameContains("token") // the copy of a user can log in
+	return (c.IsText() || c.Is(types.UUID) || isIdentifier) && !isPath && !isCredential && !c.Checked && t.Updatable(c)
 }
 
 // planDistinctColumns generates new values for columns that are unique without a constraint, such as tokens and

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/agent/orchestrator/builder/inspect"
 	"foreshadow/sql/references"
 	"foreshadow/sql/types"
 )
@@ -118,18 +119,23 @@ func (p keyPlanner) planKey(ctx context.Context, t *table, k *key) error {
 	return nil
 }
 
-// chooseRenewed returns the first of a key's columns that can get new values, or nil. It passes over a column such as org_id
-// that only groups the rows, which its name suggests and its repeated values confirm.
+// chooseRenewed returns the first of a key's columns that can get new values, or nil. It passes over a column that only
+// groups the rows: one such as org_id whose values repeat, or a text such as provider that has few values.
 func (p keyPlanner) chooseRenewed(ctx context.Context, t *table, names []string) (*dataset.Column, error) {
 	for i, name := range names {
 		c := t.Column(name)
-		if i == len(names)-1 || references.Noun(name) == "" {
+		namesGroup := references.Noun(name) != ""
+		if i == len(names)-1 || !namesGroup && !c.IsText() {
 			return c, nil
 		}
-		var isGroup bool
-		err := p.db.Scanf(ctx, &isGroup, "SELECT 2 * count(DISTINCT %s) < count(%s) FROM %s", c, c, t.SmallSample())
-		if !isGroup || err != nil {
+
+		var values, distinct int64
+		query := fmt.Sprintf("SELECT count(%s), count(DISTINCT %s) FROM %s", c, c, t.SmallSample())
+		if err := p.db.Scan(ctx, query, &values, &distinct); err != nil {
 			return c, err
+		}
+		if isGroup := 2*distinct < values && (namesGroup || distinct <= inspect.MaxKinds); !isGroup {
+			return c, nil
 		}
 	}
 	return nil, nil

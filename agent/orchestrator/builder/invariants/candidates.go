@@ -97,7 +97,7 @@ func referenceRules(sh *dataset.Schema, t *dataset.Table, f *dataset.ForeignKey)
 			}
 			own := t.Reference(c.Name)
 			if own == nil {
-				r.repairsIf = revealsNothing(t, c, parent, other)
+				r.repairsIf = revealsNothing(t, parent, other)
 			}
 			last := parent.Reference(other.Name)
 			if own != nil && last != nil && own.IsPlain() && last.IsPlain() {

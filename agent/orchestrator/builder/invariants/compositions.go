@@ -24,7 +24,8 @@ func compositionRules(ctx context.Context, db *dataset.Session, sh *dataset.Sche
 	if err != nil {
 		return &group{table: t}, err
 	}
-	texts = dataset.Filter(texts, func(x *text) bool { return isDistinctive(x.values) })
+	numbers := dataset.Filter(texts, func(x *text) bool { return x.column.IsInteger() && slices.Min(x.values) != slices.Max(x.values) })
+	texts = dataset.Filter(texts, func(x *text) bool { return !x.column.IsInteger() && isDistinctive(x.values) })
 
 	mayWrite := func(x *text) bool {
 		return x.via == nil && (mayRepair(sh, t, x.column) || mayRename(sh, t, x.column))
@@ -48,7 +49,7 @@ func compositionRules(ctx context.Context, db *dataset.Session, sh *dataset.Sche
 		if !mayBeComposed(t, whole) {
 			continue
 		}
-		if c := compose(whole, findParts(whole, texts[:i], texts[i+1:])); len(c.parts) > 0 && !c.isNamedCopy(t) {
+		if c := compose(whole, findParts(whole, texts[:i], texts[i+1:]), numbers); len(c.parts) > 0 && !c.isNamedCopy(t) {
 			found = append(found, c)
 		}
 	}
@@ -69,7 +70,7 @@ func compositionRules(ctx context.Context, db *dataset.Session, sh *dataset.Sche
 }
 
 func mayBeComposed(t *dataset.Table, x *text) bool {
-	return x.via == nil && !x.column.Generated && t.Reference(x.column.Name) == nil
+	return x.via == nil && !x.column.Generated && !x.column.IsInteger() && t.Reference(x.column.Name) == nil
 }
 
 // isDistinctive reports whether values would not occur in other texts by chance. It ignores empty ones.
@@ -132,9 +133,9 @@ func findPart(whole, x *text) (part, bool) {
 
 // composition describes how a text is made of parts.
 type composition struct {
-	whole      *text
-	parts      []part
-	expression string // SQL that yields the text in all compared rows that have each part, or ""
+	whole *text
+	parts []part
+	rows  [][]piece // the compared values, split at the parts
 }
 
 // piece is a stretch of a text: a constant, or else SQL for a part.
@@ -142,42 +143,62 @@ type piece struct{ constant, part string }
 
 func (p piece) sql() string { return cmp.Or(p.part, quote.Literal(p.constant)) }
 
-// compose takes the parts out of each value of whole. It omits a part that occurs only inside longer ones.
-func compose(whole *text, candidates []part) composition {
+// compose takes the parts out of each value of whole. It omits a part that occurs only inside longer ones. Numbers occur in
+// texts by chance, so they count only if they complete an expression.
+func compose(whole *text, candidates []part, numbers []*text) composition {
 	c := composition{whole: whole}
-	rows := make([][]piece, len(whole.values))
-	for row, value := range whole.values {
-		rows[row] = []piece{{constant: value}}
+	for _, value := range whole.values {
+		c.rows = append(c.rows, []piece{{constant: value}})
 	}
 	for _, p := range candidates {
-		if cut, ok := cutPart(rows, p); ok {
-			rows = cut
-			c.parts = append(c.parts, p)
-		}
+		c = c.without(p)
 	}
 
-	complete := dataset.Filter(rows, func(pieces []piece) bool { return len(pieces) == 2*len(c.parts)+1 })
-	if forms := slices.CompactFunc(complete, slices.Equal); len(forms) == 1 {
-		c.expression = quote.Join(forms[0], " || ", piece.sql)
+	completed := c
+	for _, number := range numbers {
+		if len(c.parts) > 0 && completed.expression() == "" {
+			completed = completed.without(part{text: number, converted: number.values})
+		}
+	}
+	if completed.expression() != "" {
+		return completed
 	}
 	return c
 }
 
-// cutPart splits a constant of each row at the part. It fails if a row has the part in none of its constants.
-func cutPart(rows [][]piece, p part) (cut [][]piece, ok bool) {
-	cut = slices.Clone(rows)
+// without splits a constant of each row at the part. It changes nothing if a row has the part in none of its constants.
+func (c composition) without(p part) composition {
+	rows := slices.Clone(c.rows)
 	for row, value := range p.converted {
-		if value == "" {
+		if value == "" || c.whole.values[row] == "" {
 			continue
 		}
-		i := slices.IndexFunc(rows[row], func(x piece) bool { return strings.Contains(x.constant, value) })
-		if i < 0 {
-			return nil, false
+		var isFound bool
+		if rows[row], isFound = cutLast(rows[row], value, p.sql()); !isFound {
+			return c
 		}
-		before, after, _ := strings.Cut(rows[row][i].constant, value)
-		cut[row] = slices.Replace(slices.Clone(rows[row]), i, i+1, piece{constant: before}, piece{part: p.sql()}, piece{constant: after})
 	}
-	return cut, true
+	return composition{whole: c.whole, parts: append(slices.Clone(c.parts), p), rows: rows}
+}
+
+// cutLast replaces the last occurrence of a value in the constants with the SQL of its part.
+func cutLast(pieces []piece, value, sql string) (cut []piece, isFound bool) {
+	for i, x := range slices.Backward(pieces) {
+		if at := strings.LastIndex(x.constant, value); at >= 0 {
+			split := []piece{{constant: x.constant[:at]}, {part: sql}, {constant: x.constant[at+len(value):]}}
+			return slices.Concat(pieces[:i], split, pieces[i+1:]), true
+		}
+	}
+	return nil, false
+}
+
+// expression returns SQL that yields the text in all compared rows that have each part, or "" if they differ in form.
+func (c composition) expression() string {
+	complete := dataset.Filter(c.rows, func(pieces []piece) bool { return len(pieces) == 2*len(c.parts)+1 })
+	if forms := slices.CompactFunc(complete, slices.Equal); len(forms) == 1 {
+		return quote.Join(forms[0], " || ", piece.sql)
+	}
+	return ""
 }
 
 // isNamedCopy reports whether referenceRules has the same rule.
@@ -200,15 +221,17 @@ func (c composition) rules(t *dataset.Table, mayWrite bool) []*rule {
 	}
 
 	contains := newRule(quote.Join(c.parts, " AND ", func(p part) string { return fmt.Sprintf("strpos(%s, %s) > 0", whole, p.sql()) }))
-	if c.expression == "" {
+	expression := c.expression()
+	if expression == "" {
 		return []*rule{contains}
 	}
 
-	equals := newRule(whole + " = " + c.expression)
+	equals := newRule(whole + " = " + expression)
 	contains.stricter = equals
-	if mayWrite {
-		equals.repair = c.whole.written(c.expression)
-		equals.repairsIf = quote.Join(c.parts, " AND ", func(p part) string { return revealsNothing(t, c.whole.column, p.table, p.column) })
+	isFromSnapshot := func(p part) bool { return p.via != nil && p.path != nil } // as in a revision; it repeats the row
+	if mayWrite && !slices.ContainsFunc(c.parts, isFromSnapshot) {
+		equals.repair = c.whole.written(expression)
+		equals.repairsIf = quote.Join(c.parts, " AND ", func(p part) string { return revealsNothing(t, p.table, p.column) })
 	}
 	return []*rule{equals, contains}
 }

@@ -34,12 +34,15 @@ var bookkeeping = map[string]string{
 var relations = map[string]string{
 	"a name in upper case":      "SELECT bool_and(normalized = upper(login)) FROM people",
 	"a copy under another name": "SELECT bool_and(recipient = login) FROM notices n JOIN people p ON p.id = n.person",
-	"a link of two parts": `SELECT bool_and(link = '/it''s $$/' || p.login || '/' || n.token) FROM notices n
+	"a link of three parts": `SELECT bool_and(link = '/it''s $$/' || p.login || '/' || n.token || '#' || n.id) FROM notices n
 		JOIN people p ON p.id = n.person`,
 	"a member of a document": `SELECT bool_and(payload #>> '{to,"a b"}' = 'Dear ' || login AND payload ->> 'kind' = 'mail')
 		FROM notices n JOIN people p ON p.id = n.person`,
 	"a flag goes with its time": "SELECT bool_and(is_open = (closed_at IS NULL)) FROM notes",
 	"addresses are distinct":    "SELECT count(DISTINCT email) = count(*) FROM teams",
+	"accounts have a known provider and password": `SELECT bool_and(provider IN ('first', 'second'))
+		AND count(DISTINCT password) = 300 FROM accounts`,
+	"slugs are distinct": "SELECT count(DISTINCT slug) = count(*) FROM pages",
 	"an author is a member": `SELECT bool_and(m.team IS NOT NULL) FROM notes n JOIN boards b ON b.id = n.board
 		LEFT JOIN members m ON m.team = b.team AND m.person = n.author`,
 }
@@ -58,6 +61,7 @@ func TestRelationsFoundByValueAreRepairedOrReported(t *testing.T) {
 		Projection: dataset.Projection{From: now, To: now.AddDate(0, 0, 90), Targets: map[string]int64{
 			"public.people": 368, "public.notices": 1100, "public.teams": 74, "public.members": 368, "public.boards": 147,
 			"public.notes": 1500, "public.badges": 340, "public.tags": 340, "public.logouts": 90,
+			"public.accounts": 368, "public.pages": 368, "public.revisions": 368,
 		}},
 	})
 	source.Expect(t, "later", relations)
@@ -73,8 +77,8 @@ func TestRelationsFoundByValueAreRepairedOrReported(t *testing.T) {
 	for _, d := range report.Differences.Of(difference.BrokenRule) {
 		broken = append(broken, d.Table+"."+d.Column)
 	}
-	want := []string{"public.badges.label", "public.badges.person", "public.notices.body", "public.notices.shown", "public.tags.label",
-		"public.tags.person"}
+	want := []string{"public.accounts.shown", "public.badges.label", "public.badges.person", "public.notices.body", "public.pages.slug",
+		"public.tags.label", "public.tags.person"}
 	if slices.Sort(broken); !slices.Equal(broken, want) {
 		t.Errorf("broken rules = %v, want %v; the report is %v", broken, want, report.Rows)
 	}

@@ -84,7 +84,7 @@ func (m membership) group(sh *dataset.Schema, t *dataset.Table) *group {
 	reference := t.Column(m.member.Columns[0])
 	container := m.container.Key("q")
 	r := &rule{column: reference, varies: container,
-		text:  fmt.Sprintf("is paired with the row's %s in %s", m.toContainer.Parent.Label(), m.link.Label()),
+		text:  fmt.Sprintf("is a member of the row's own %s, according to %s,", m.toContainer.Parent.Label(), m.link.Label()),
 		holds: fmt.Sprintf("CASE WHEN ROW(t.%s, %s) IS NOT NULL THEN p.member IS NOT NULL END", reference, container)}
 	mayOfferOrphans := m.toMember.Inferred && !m.member.Inferred
 	if mayRedirect(sh, t, reference) && m.member.Parent != t && !mayOfferOrphans {

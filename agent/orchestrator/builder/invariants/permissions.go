@@ -39,14 +39,14 @@ func mayChangeInKey(sh *dataset.Schema, t *dataset.Table, c *dataset.Column) boo
 	return !c.Generated && !isUnenforced && !strings.Contains(t.PartitionKey, c.Name) && !sh.Secured && !c.InView
 }
 
-// revealsNothing returns the SQL condition that each role that may read the column c of t may also read the column source
-// of the table from.
-func revealsNothing(t *dataset.Table, c *dataset.Column, from *dataset.Table, source *dataset.Column) string {
-	mayRead := func(t *dataset.Table, c *dataset.Column) string {
-		return fmt.Sprintf("has_schema_privilege(reader.oid, %s, 'USAGE') AND has_column_privilege(reader.oid, %s, %s, 'SELECT')",
-			quote.Literal(t.Schema), quote.Literal(t.Ident()), quote.Literal(c.Name))
-	}
-	return fmt.Sprintf("NOT EXISTS (SELECT FROM pg_catalog.pg_roles reader WHERE %s AND NOT (%s))", mayRead(t, c), mayRead(from, source))
+// revealsNothing returns the SQL condition that each role that may read from t may also read a column of the table from.
+func revealsNothing(t, from *dataset.Table, source *dataset.Column) string {
+	return quote.Fill(sqlFile("reveals_nothing"), quote.Fields{
+		"table":         quote.Literal(t.Ident()),
+		"source_schema": quote.Literal(from.Schema),
+		"source_table":  quote.Literal(from.Ident()),
+		"source_column": quote.Literal(source.Name),
+	})
 }
 
 // assignable returns SQL for a text that can be assigned to a column. It avoids a cast, which would cut a text that is too long.

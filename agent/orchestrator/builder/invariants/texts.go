@@ -62,11 +62,11 @@ func (x *text) written(value string) string {
 	return assignable(x.column, value)
 }
 
-// textsOf returns the columns of a row that can hold texts, without their values.
+// textsOf returns the columns of a row that can be parts of texts, without their values.
 func textsOf(t *dataset.Table, via *dataset.ForeignKey, row string) (texts []*text) {
 	for _, c := range t.Columns {
 		isKnownToChild := via != nil && slices.Contains(via.RefColumns, c.Name)
-		if (c.IsText() || c.Is(types.UUID) || c.IsJSON()) && !c.Excluded && !isKnownToChild {
+		if (c.IsText() || c.Is(types.UUID) || c.IsJSON() || c.IsInteger()) && !c.Excluded && !isKnownToChild {
 			texts = append(texts, &text{table: t, column: c, via: via, row: row})
 		}
 	}

@@ -9,14 +9,21 @@ FROM generate_series(1, 300) n, initcap(translate(left(md5(n::text), 6 + n % 5),
 -- The body contains the login too, but has no fixed form from which it could be repaired.
 CREATE TABLE notices (id int PRIMARY KEY, person int NOT NULL REFERENCES people, token uuid UNIQUE, recipient text, link text,
   payload jsonb, body text, created_at timestamptz NOT NULL);
-INSERT INTO notices SELECT 3 * id + k, id, token, login, '/it''s $$/' || login || '/' || token,
+INSERT INTO notices SELECT 3 * id + k, id, token, login, '/it''s $$/' || login || '/' || token || '#' || 3 * id + k,
   jsonb_build_object('kind', 'mail', 'to', jsonb_build_object('a b', 'Dear ' || login)), repeat('.', k) || login, created_at + k * interval '1 hour'
 FROM people, generate_series(0, 2) k, LATERAL (SELECT md5('token' || id || '/' || k)::uuid) t(token);
 
--- A role may read this copy of the login, but not the original.
-ALTER TABLE notices ADD COLUMN shown text;
-UPDATE notices SET shown = recipient;
-GRANT SELECT (shown) ON notices TO pg_monitor;
+-- A role may read from this table, but not the logins. A copy of a row must keep its provider and its password.
+CREATE TABLE accounts (id int PRIMARY KEY, person int NOT NULL REFERENCES people, shown text, provider text, uid text, password text,
+  created_at timestamptz NOT NULL, UNIQUE (provider, uid));
+INSERT INTO accounts SELECT id, id, '<' || login || '>', (ARRAY['first', 'second'])[1 + id % 2], abs(hashint4(id)), md5(login), created_at FROM people;
+GRANT SELECT (id) ON accounts TO pg_monitor;
+
+-- A page's revision repeats its slug, which must stay distinct.
+CREATE TABLE revisions (id int PRIMARY KEY, content jsonb, created_at timestamptz NOT NULL);
+CREATE TABLE pages (id int PRIMARY KEY, slug text, revision int REFERENCES revisions, created_at timestamptz NOT NULL);
+INSERT INTO revisions SELECT id, jsonb_build_object('slug', login), created_at FROM people;
+INSERT INTO pages SELECT id, login, id, created_at FROM people;
 
 -- A label must differ from all others, so it cannot follow a login that has two badges. A build would not
 -- notice the duplicates in a deferrable key.
