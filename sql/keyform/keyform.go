@@ -3,12 +3,15 @@
 package keyform
 
 import (
+	"fmt"
 	"math"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"foreshadow/sql/quote"
 )
 
 // SampleSize is the number of keys that is enough for Infer.
@@ -40,6 +43,7 @@ type Form struct {
 	Kind    Kind
 	Clock   *Clock // nil unless the keys contain their creation time
 	Pattern string // a regular expression that the sampled texts match, or ""
+	Length  int    // of those texts, or 0 if the Pattern does not depend on it
 
 	Version string // the hexadecimal digit of a UUID's version, or "" if it has none
 	IsUpper bool   // a UUID is written in capitals
@@ -69,6 +73,9 @@ func Infer(s Sample) Form {
 	}
 
 	form := Form{Pattern: patternOf(s.Keys), Clock: findTextClock(s, tokenClocks)}
+	if form.Pattern != "" {
+		form.Length = len(s.Keys[0])
+	}
 	if c := form.Clock; c != nil {
 		form.Kind = Token
 		form.Tail = c.Length
@@ -78,6 +85,16 @@ func Infer(s Sample) Form {
 	}
 	form.findRandomTail(s.Keys)
 	return form
+}
+
+// Matches returns the SQL condition that a text has the Pattern and the Length. The length is not a part of the pattern,
+// because PostgreSQL matches a counted repetition five times more slowly.
+func (f Form) Matches(text string) string {
+	condition := text + " ~ " + quote.Literal(f.Pattern)
+	if f.Length > 0 {
+		condition += fmt.Sprintf(" AND length(%s) = %d", text, f.Length)
+	}
+	return "(" + condition + ")"
 }
 
 // Possibilities returns the number of keys from which a new one is drawn at random, or +Inf if it cannot collide.

@@ -93,6 +93,14 @@ func TestKeysGetTheirKind(t *testing.T) {
 	}
 }
 
+func TestConditionForTokensTestsTheirPrefixCharactersAndLength(t *testing.T) {
+	t.Parallel()
+	form := Infer(sampleOf(func(r *rand.Rand, _ int, _ int64) string { return "cus_" + draw(r, Hexadecimal, 24) }, false))
+	if got, want := form.Matches("k"), "(k ~ '^cus_[0-9a-f]*$' AND length(k) = 28)"; got != want {
+		t.Errorf("Matches = %s, want %s", got, want)
+	}
+}
+
 func TestCreationTimesRevealTheLayoutOfASnowflake(t *testing.T) {
 	t.Parallel()
 	const epoch = 1314220021721

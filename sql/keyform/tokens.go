@@ -18,12 +18,16 @@ const (
 	maxCoincidence  = 1.25 // how often two characters are equal, relative to a uniform draw; English has 1.7
 )
 
-var printable = regexp.MustCompile(`^[!-~]+$`)
+// arePrintable reports whether all keys consist of visible ASCII characters.
+func arePrintable(keys []string) bool {
+	isOther := func(character rune) bool { return character < '!' || character > '~' }
+	return !slices.ContainsFunc(keys, func(key string) bool { return key == "" || strings.ContainsFunc(key, isOther) })
+}
 
 // findRandomTail makes the form a Token if the keys end in uniformly distributed characters. Positions are counted from
 // the end, so that prefixes can differ. Digits alone are not accepted, because they may be parts of a date.
 func (f *Form) findRandomTail(keys []string) {
-	if len(keys) < 2 || !allMatch(keys, printable) {
+	if len(keys) < 2 || !arePrintable(keys) {
 		return
 	}
 	tail := min(MaxTail, len(slices.MinFunc(keys, compareLengths))-len(commonPrefix(keys)))
@@ -92,15 +96,15 @@ func coincidence(counts map[byte]int) float64 {
 	return float64(len(counts)) * pairs / (total * (total - 1))
 }
 
-// maxRepetitions is the limit of PostgreSQL's regular expressions.
-const maxRepetitions = 255
+// maxPatternLength is the length of the longest keys that get a pattern.
+const maxPatternLength = 255
 
 // patternOf describes keys of one length by their prefix and their classes of characters. It returns "" for other keys,
 // and for those that differ only in digits, because a counter may outgrow its length.
 func patternOf(keys []string) string {
 	length := len(keys[0])
 	hasOtherLength := slices.ContainsFunc(keys, func(key string) bool { return len(key) != length })
-	if hasOtherLength || length > maxRepetitions || !allMatch(keys, printable) {
+	if hasOtherLength || length > maxPatternLength || !arePrintable(keys) {
 		return ""
 	}
 
@@ -115,8 +119,7 @@ func patternOf(keys []string) string {
 			classes[classOf(character)] = true
 		}
 	}
-	return fmt.Sprintf("^%s[%s]{%d}$", regexp.QuoteMeta(prefix), strings.Join(slices.Sorted(maps.Keys(classes)), ""),
-		length-len(prefix))
+	return fmt.Sprintf("^%s[%s]*$", regexp.QuoteMeta(prefix), strings.Join(slices.Sorted(maps.Keys(classes)), ""))
 }
 
 func classOf(character rune) string {
