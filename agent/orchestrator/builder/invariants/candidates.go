@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"foreshadow/agent/orchestrator/builder/dataset"
-	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
@@ -16,7 +15,7 @@ func rowRules(sh *dataset.Schema, t *dataset.Table) *group {
 	for _, c := range t.Columns {
 		if c.Form.Pattern != "" {
 			g.rules = append(g.rules, &rule{column: c, text: "has one form",
-				holds: fmt.Sprintf(`nullif(t.%s::text COLLATE "C", '') ~ %s`, c, quote.Literal(c.Form.Pattern))})
+				holds: c.Form.Matches(fmt.Sprintf(`nullif(t.%s::text COLLATE "C", '')`, c))})
 		}
 		if c.Form.Clock != nil && t.HasCreationTime() && c != t.Time {
 			g.rules = append(g.rules, &rule{column: c, text: "contains the time " + t.Time.Name,
