@@ -66,7 +66,9 @@ func (p *planner) likelyPaths(ctx context.Context, t *table) (likely []*dataset.
 	}
 
 	ends := quote.List(columns, func(c *dataset.Column) string {
-		return fmt.Sprintf("avg((foreshadow_seed.end_key(%s::text, %s::text) > 0)::integer)::float8", c, t.pathKey)
+		return quote.Fill(`avg((strpos({column}::text COLLATE "C", {key}::text) > 0 -- spares most calls of the function
+			AND foreshadow_seed.end_key({column}::text, {key}::text) > 0)::integer)::float8`,
+			quote.Fields{"column": c, "key": t.pathKey})
 	})
 	var shares []*float64
 	// Sample from the middle, because the first rows have small numbers that match by chance.
