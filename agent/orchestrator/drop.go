@@ -52,6 +52,7 @@ func (o *Orchestrator) drop(ctx context.Context, i *registry.Entry) (err error) 
 		return fmt.Errorf("drop predictive instance %q: %w", name, err)
 	}
 	o.followers.Delete(name)
+	o.memories.Delete(name)
 	return o.Registry.Forget(i)
 }
 

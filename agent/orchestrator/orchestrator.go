@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"runtime"
+	"sync"
 	"time"
 
 	"foreshadow/agent/orchestrator/builder"
@@ -67,6 +68,7 @@ type Orchestrator struct {
 	builder   builder.Builder
 	agentHost *local.Host
 	followers followers
+	memories  sync.Map // of *builder.Memory, by instance name
 	opts      Options
 	open      context.Context // ends with Close
 	close     context.CancelFunc

@@ -13,6 +13,7 @@ import (
 	"foreshadow/agent/orchestrator/builder/dataset"
 	"foreshadow/agent/orchestrator/builder/fidelity"
 	"foreshadow/agent/orchestrator/builder/masking"
+	"foreshadow/agent/orchestrator/builder/objects"
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/host/inside"
@@ -37,6 +38,7 @@ type Job struct {
 	// BeforeFinish is called before the last restart. It may be nil.
 	BeforeFinish func(*host.Server) error
 	Progress     Progress
+	Memory       *Memory // of the instance; may be nil
 }
 
 // Progress receives the phases of a build.
@@ -51,7 +53,8 @@ type build struct {
 	Builder
 	Job
 
-	masker         *masking.Masker // nil masks nothing
+	masker         *masking.Masker   // nil masks nothing
+	snapshot       *objects.Snapshot // nil if the source cannot be compared
 	server         *host.Server
 	searchPath     string            // the database's search_path
 	post           string            // path of the post-data dump
@@ -79,8 +82,7 @@ func (builder Builder) Run(ctx context.Context, job Job) (report fidelity.Report
 	}
 
 	// The snapshot precedes the dump, so that a deployment between them is reported rather than missed.
-	snapshot, err := b.initialSnapshot(ctx, c)
-	if err != nil {
+	if b.snapshot, err = b.initialSnapshot(ctx, c); err != nil {
 		return report, fmt.Errorf("record schema: %w", err)
 	}
 
@@ -117,7 +119,7 @@ func (builder Builder) Run(ctx context.Context, job Job) (report fidelity.Report
 		return report, err
 	}
 
-	report.Schema = snapshot
+	report.Schema = b.snapshot
 	for _, n := range notes {
 		report.Omit(n.Object, n.Text)
 	}

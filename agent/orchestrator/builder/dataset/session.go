@@ -32,6 +32,7 @@ type Session struct {
 	Report   *fidelity.Report
 	Progress *Progress
 	Space    RewriteSpace
+	Facts    *Facts // may be nil
 }
 
 // Connect opens a session without a pool, report or progress.

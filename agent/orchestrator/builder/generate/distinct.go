@@ -37,8 +37,8 @@ func (p keyPlanner) planDistinctColumns(ctx context.Context, t *table) (err erro
 		if (slices.Contains(t.Lookups, c.Name) || emailName.MatchString(c.Name)) && !c.IsInteger() {
 			distinct, err = p.distinct(ctx, t, c, inspect.MinRows)
 		} else if t.Rows >= minDistinctRows {
-			err = p.db.Scan(ctx, quote.Fill(sqlFile("distinct_column"), quote.Fields{"column": c, "sample": t.Sample(),
-				"least": minDistinctRows, "is_integer": c.IsInteger(), "highest": maxValue(c) / 2}), &distinct)
+			distinct, err = p.db.HoldsForAll(ctx, quote.Fill(sqlFile("distinct_column"), quote.Fields{"column": c, "sample": t.Sample(),
+				"least": minDistinctRows, "is_integer": c.IsInteger(), "highest": maxValue(c) / 2}), t.Table)
 		}
 		if distinct {
 			err = p.makeUnique(ctx, t, c)
@@ -81,9 +81,8 @@ func (p keyPlanner) planPair(ctx context.Context, t *table, a, b *dataset.Column
 		return nil
 	}
 
-	var distinct bool
 	query := quote.Fill(sqlFile("distinct_pair"), quote.Fields{"a": a, "b": b, "sample": t.Sample()})
-	if err := p.db.Scan(ctx, query, &distinct); err != nil || !distinct {
+	if distinct, err := p.db.HoldsForAll(ctx, query, t.Table); err != nil || !distinct {
 		return err
 	}
 

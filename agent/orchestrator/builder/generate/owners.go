@@ -111,8 +111,12 @@ func (p *planner) readMeetings(ctx context.Context, t *table) error {
 			"sample":    t.SmallSample(),
 			"joins":     pair.First.Join("q") + pair.Second.Join("p"),
 		})
-		var agree bool
-		if err := p.db.Scan(ctx, query, &agree); err != nil {
+		tables := []*dataset.Table{t.Table, pair.Second.Via.Parent}
+		if pair.First.Via != nil {
+			tables = append(tables, pair.First.Via.Parent)
+		}
+		agree, err := p.db.HoldsForMost(ctx, query, tables...)
+		if err != nil {
 			return err
 		}
 		if agree {

@@ -156,14 +156,13 @@ func (p *planner) hasTiedReference(ctx context.Context, t *table, s *subject) (b
 		if f == s.foreignKey || f.parent == t || f.parent.holder == t || f.parent.Rows < inspect.MinRows || isTenant {
 			continue
 		}
-		var isTied bool
-		err := p.db.Scan(ctx, quote.Fill(sqlFile("tied_reference"), quote.Fields{
+		isTied, err := p.db.HoldsForAll(ctx, quote.Fill(sqlFile("tied_reference"), quote.Fields{
 			"table":     t,
 			"subject":   s.ColumnIdent(),
 			"other":     f.ColumnIdent(),
 			"is_chosen": t.isChosen("t", s.Columns, t.parentStep(s.foreignKey)),
 			"min_rows":  inspect.MinRows,
-		}), &isTied)
+		}), t.Table)
 		if isTied || err != nil {
 			return isTied, err
 		}

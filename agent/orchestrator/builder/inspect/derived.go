@@ -18,6 +18,8 @@ type summaries struct {
 	numbers []dataset.Summary
 	times   []dataset.Summary
 	tallies []tally
+
+	hasReadTallies bool
 }
 
 // tally is a column with few distinct values. A counter may count some of the values, and a score may subtract others.
@@ -38,23 +40,60 @@ const (
 // a sample of today's rows.
 func (in Inspector) findDerived(ctx context.Context, child *dataset.Table) error {
 	defer in.DB.Progress.Advance("plan", child.Label(), child.Work(dataset.Inspecting))
-	var all *summaries
+	all := summariesOf(child)
 	for _, f := range in.summarizingReferences(child) {
 		columns := dataset.Filter(f.Parent.Columns, func(c *dataset.Column) bool { return mayBeDerived(f.Parent, c) })
 		changes := in.changes(child) || in.changes(f.Parent)
 		if len(columns) == 0 || !changes {
 			continue
 		}
-		if all == nil {
-			all = summariesOf(child)
-			if err := in.readTallies(ctx, child, all); err != nil {
-				return err
-			}
-		}
-		if err := in.testSummaries(ctx, child, f, columns, all); err != nil {
+		if err := in.recallOrTestSummaries(ctx, child, f, columns, all); err != nil {
 			return fmt.Errorf("compare with %s: %w", f.Parent.Label(), err)
 		}
 	}
+	return nil
+}
+
+// match is a derived column as a later build recalls it, by its positions among the candidates.
+type match struct {
+	column, summary int
+	bound           bool
+}
+
+// recallOrTestSummaries is like testSummaries, but skips the queries if an earlier build has the result.
+func (in Inspector) recallOrTestSummaries(ctx context.Context, child *dataset.Table, f *dataset.ForeignKey,
+	columns []*dataset.Column, all *summaries) error {
+	candidates := slices.Concat(all.numbers, all.times)
+	q := dataset.Question{Text: fmt.Sprintln(child, f.Parent, f.On("p", "c"), columns), Tables: []*dataset.Table{child, f.Parent}}
+	for _, s := range candidates {
+		q.Text += fmt.Sprintln(s.SQL, s.From(child))
+		if s.Via != nil {
+			q.Tables = append(q.Tables, s.Via.Parent)
+		}
+	}
+
+	found := in.candidates[child]
+	matches, isKnown := in.DB.Facts.Recall(q).([]match)
+	if isKnown {
+		for _, m := range matches {
+			*found = append(*found,
+				&dataset.Derived{Column: columns[m.column], Child: child, Ref: f, Summary: candidates[m.summary], Bound: m.bound})
+		}
+		return nil
+	}
+
+	before := len(*found)
+	if err := in.testSummaries(ctx, child, f, columns, all); err != nil {
+		return err
+	}
+	for _, d := range (*found)[before:] {
+		summary := slices.Index(candidates, d.Summary)
+		if summary < 0 { // a count by a tally contains values, which must not be kept
+			return nil
+		}
+		matches = append(matches, match{slices.Index(columns, d.Column), summary, d.Bound})
+	}
+	in.DB.Facts.Remember(q, matches)
 	return nil
 }
 
@@ -108,6 +147,11 @@ func summariesOf(t *dataset.Table) *summaries {
 
 // readTallies finds the columns with few distinct values. A nullable time counts as two values, set and not set.
 func (in Inspector) readTallies(ctx context.Context, t *dataset.Table, s *summaries) error {
+	if s.hasReadTallies {
+		return nil
+	}
+	s.hasReadTallies = true
+
 	for _, c := range t.Columns {
 		found := tally{column: c, value: "c." + c.Ident() + "::text"}
 		switch {
@@ -138,6 +182,10 @@ func (t tally) count(value string) string {
 // testSummaries compares the columns of a parent with the summaries of one child. Each query reads both tables.
 func (in Inspector) testSummaries(ctx context.Context, child *dataset.Table, f *dataset.ForeignKey,
 	columns []*dataset.Column, all *summaries) error {
+	if err := in.readTallies(ctx, child, all); err != nil {
+		return err
+	}
+
 	var aggregates []string
 	if slices.ContainsFunc(columns, (*dataset.Column).IsQuantity) {
 		aggregates = all.numberAggregates()
@@ -205,7 +253,7 @@ func (s *summaries) numberAggregates() (aggregates []string) {
 // addDerived accepts a candidate that matches the parents with children, unless the childless parents contradict it.
 // For example, an order's total may equal its refunds where there are any without being their sum. Samples are exempt,
 // because their parents may lack children.
-func (in Inspector) addDerived(ctx context.Context, d *dataset.Derived) error {
+func (in Inspector) addDerived(ctx context.Context, d *dataset.Derived) (err error) {
 	t := d.Ref.Parent
 	relation := "is"
 	value := "t." + d.Column.Ident()
@@ -225,7 +273,7 @@ func (in Inspector) addDerived(ctx context.Context, d *dataset.Derived) error {
 		"child":     d.Child,
 		"refers":    d.Ref.On("t", "c"),
 	})
-	if err := in.DB.Scan(ctx, query, &d.Partial); err != nil {
+	if d.Partial, err = in.DB.HoldsForMost(ctx, query, t, d.Child); err != nil {
 		return err
 	}
 	if d.Partial && d.Column.IsQuantity() && !d.Child.Sampled {

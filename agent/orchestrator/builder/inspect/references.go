@@ -113,8 +113,8 @@ func (in Inspector) inferPointers(ctx context.Context, t *dataset.Table) error {
 				"refers":    f.On("c", "t"),
 				"column":    c,
 			})
-			var isPointer bool
-			if err := in.DB.Scan(ctx, query, &isPointer); err != nil {
+			isPointer, err := in.DB.HoldsForMost(ctx, query, t, child)
+			if err != nil {
 				return err
 			}
 			if isPointer {
@@ -189,31 +189,30 @@ func (in Inspector) confirm(ctx context.Context, t *dataset.Table, c, k *dataset
 	f.Inferred = true
 	f.Columns = []string{c.Name}
 	f.RefColumns = []string{k.Name}
-	query := quote.Fill(`SELECT coalesce(avg((p.{key} IS NOT NULL)::integer), 0)::float8
+	enough := 0.9
+	if f.Parent.Sampled { // a sample does not follow undeclared references
+		enough = 0.5 * float64(f.Parent.SourceRows) / float64(f.Parent.TotalRows)
+	}
+
+	// Applications use 0 or '' for no parent.
+	query := quote.Fill(`SELECT coalesce(avg((p.{key} IS NOT NULL)::integer), 0)::float8 >= {enough}
 		FROM (SELECT DISTINCT t.{column} FROM {sample} WHERE t.{column}::text NOT IN ('0', ''){and_tagged}) s
 		LEFT JOIN {parent} p ON {refers}`, quote.Fields{
 		"key":        k,
+		"enough":     enough,
 		"column":     c,
 		"sample":     t.SampleOf(f),
 		"and_tagged": f.Tagged("t"),
 		"parent":     f.Parent,
 		"refers":     f.Untagged().On("p", "s"),
 	})
-	var found float64 // applications use 0 or '' for no parent
-	if err := in.DB.Scan(ctx, query, &found); err != nil {
-		return err
-	}
-
-	enough := 0.9
-	if f.Parent.Sampled { // a sample does not follow undeclared references
-		enough = 0.5 * float64(f.Parent.SourceRows) / float64(f.Parent.TotalRows)
-	}
-	if found >= enough {
+	refers, err := in.DB.HoldsForMost(ctx, query, t, f.Parent)
+	if refers {
 		addPartitionKey(t, f)
 		t.ForeignKeys = append(t.ForeignKeys, f)
 		in.DB.Reportf(t, fidelity.CheckInferred, "%s refers to %s", c.Name, f.Parent.Label())
 	}
-	return nil
+	return err
 }
 
 // addPartitionKey extends a reference to the parent's whole primary key, if the table repeats the parent's partition key

@@ -50,6 +50,8 @@ func (l *loader) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	l.db.Facts.Expire(l.schema)
 	if err := l.reportEmpty(ctx); err != nil {
 		return err
 	}

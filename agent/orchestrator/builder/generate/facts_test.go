@@ -1,0 +1,49 @@
+package generate_test
+
+import (
+	"testing"
+	"time"
+
+	"foreshadow/agent/orchestrator/builder/dataset"
+	"foreshadow/agent/orchestrator/builder/seed"
+	"foreshadow/agent/orchestrator/builder/seed/seedtest"
+)
+
+func TestRememberedFactsGiveTheSameRowsAndUniquenessIsRechecked(t *testing.T) {
+	t.Parallel()
+	source := seedtest.NewSource(t, `
+		CREATE TABLE posts (id int PRIMARY KEY, token text, comment_count int, likes int);
+		CREATE TABLE comments (id serial PRIMARY KEY, post_id int, is_like boolean);
+		CREATE TABLE views (id serial PRIMARY KEY, post_id int);
+		INSERT INTO posts SELECT i, md5(i::text), i % 5, i % 5 / 2 FROM generate_series(1, 300) i;
+		INSERT INTO comments (post_id, is_like) SELECT id, n % 2 = 0 FROM posts, generate_series(1, comment_count) n;
+		ALTER TABLE posts ADD view_count int;
+		UPDATE posts SET view_count = id % 7;
+		INSERT INTO views (post_id) SELECT id FROM posts, generate_series(1, view_count)`)
+
+	now := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
+	var facts *dataset.Facts
+	build := func(database string) (rows string) {
+		facts = dataset.NewFacts(facts, nil)
+		source.Build(t.Context(), t, database, seed.Options{Facts: facts, Projection: dataset.Projection{
+			From: now, To: now.AddDate(0, 0, 90),
+			Targets: map[string]int64{"public.posts": 400, "public.comments": 900, "public.views": 1000},
+		}})
+		return source.Query(t, database, `SELECT md5(string_agg(line, '')) FROM (SELECT t::text FROM posts t
+			UNION ALL SELECT t::text FROM comments t UNION ALL SELECT t::text FROM views t) s (line)`)[0][0]
+	}
+
+	first := build("first")
+	if second := build("second"); second != first || facts.Reused() == 0 {
+		t.Errorf("rows = %s with %d reused facts, want %s with some", second, facts.Reused(), first)
+	}
+	source.Expect(t, "second", map[string]string{
+		"tokens are distinct": "SELECT count(DISTINCT token) = 400 FROM posts",
+		"views are counted":   "SELECT bool_and(view_count = (SELECT count(*) FROM views WHERE post_id = p.id)) FROM posts p",
+		"likes are counted":   "SELECT bool_and(likes = (SELECT count(*) FROM comments WHERE post_id = p.id AND is_like)) FROM posts p",
+	})
+
+	source.Exec(t, source.Database, "UPDATE posts SET token = md5('1') WHERE id = 2")
+	build("third")
+	source.Expect(t, "third", map[string]string{"tokens are copied": "SELECT count(DISTINCT token) = 299 FROM posts"})
+}
