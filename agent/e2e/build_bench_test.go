@@ -24,8 +24,9 @@ var helpdeskSQL string
 
 var buildRows = flag.String("build-rows", "1500000", "numbers of source rows for BenchmarkBuildInstance")
 
-// BenchmarkBuildInstance builds an instance of testdata/helpdesk.sql, 90 days ahead. The reference is a dump and restore
-// of today's rows with two jobs. CPU time is that of all processes. The errors of estimates are factors of at least 1.
+// BenchmarkBuildInstance builds an instance of testdata/helpdesk.sql, 90 days ahead, and refreshes it after 1% of the rows
+// have changed. The reference is a dump and restore of today's rows with two jobs. CPU time is that of all processes. The
+// errors of estimates are factors of at least 1.
 func BenchmarkBuildInstance(b *testing.B) {
 	for _, rows := range sizes(b, *buildRows) {
 		b.Run(strconv.Itoa(rows), func(b *testing.B) {
@@ -74,6 +75,37 @@ func measureBuild(b *testing.B, rows int) {
 	summary := d.value(b, "alice", "shop", "SHOW REQUEST "+request)
 	planned, _ := strconv.ParseFloat(findGroup(b, summary, `"build_seconds": ?(\d+)`), 64)
 	b.ReportMetric(errorFactor(planned, took.Seconds()), "x-plan-error")
+
+	pg.Exec(b, "shop", changeOnePercent)
+	until(b, alice, "SELECT 1 FROM foreshadow.change_log WHERE relation = 'public.ratings'")
+	began = time.Now()
+	cpuBefore = allCPU()
+	request = d.propose(b, "alice", "ALTER PREDICTIVE INSTANCE future REFRESH")
+	d.approve(b, "alice", request)
+	d.approve(b, "bob", request)
+	waitForRequest(b, alice, request)
+	b.ReportMetric(time.Since(began).Seconds()/referenceTime.Seconds(), "x-refresh-time")
+	b.ReportMetric((allCPU()-cpuBefore)/referenceCPU, "x-refresh-CPU")
+}
+
+// changeOnePercent updates every hundredth row of the tables of testdata/helpdesk.sql.
+const changeOnePercent = `
+	UPDATE companies SET domain = 'www.' || domain WHERE id % 100 = 0;
+	UPDATE people SET login = replace(login, '.org', '.net') WHERE id % 100 = 0;
+	UPDATE tickets SET title = title || '!' WHERE id % 100 = 0;
+	UPDATE replies SET body = body || ' Thank you.' WHERE id % 100 = 0;
+	UPDATE visits SET request = request || '{"cached": true}' WHERE id % 100 = 0;
+	UPDATE ratings SET stars = 6 - stars WHERE ticket_id % 100 = 0`
+
+// waitForRequest returns when an approved request has been carried out.
+func waitForRequest(b *testing.B, conn *pgx.Conn, request string) {
+	for state := ""; state != "executed"; {
+		<-time.After(250 * time.Millisecond) // faster polling would take CPU time from the build
+		err := conn.QueryRow(b.Context(), "SELECT state FROM foreshadow.requests WHERE request_id = "+request).Scan(&state)
+		if err != nil || state == "failed" {
+			b.Fatalf("state = %q, %v; want executed", state, err)
+		}
+	}
 }
 
 func measureParallelRestore(b *testing.B, pg *pgtest.Server) (took time.Duration, cpu float64) {
