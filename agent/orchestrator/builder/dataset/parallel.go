@@ -147,13 +147,13 @@ func (s *Session) RunParallel(ctx context.Context, n int, do NumberedJob) error 
 	return s.RunJobs(ctx, jobs)
 }
 
-// EachTable runs a TableJob for each table. The other jobs use the sessions that would be idle meanwhile.
-func (s *Session) EachTable(ctx context.Context, tables []*Table, do NumberedJob, others ...Job) error {
+// EachTable runs a TableJob for each table.
+func (s *Session) EachTable(ctx context.Context, tables []*Table, do NumberedJob) error {
 	jobs := make([]Job, len(tables))
 	for i, t := range tables {
 		jobs[i] = TableJob(t, func(ctx context.Context, db *Session) error { return do(ctx, db, i) })
 	}
-	return s.RunJobs(ctx, append(jobs, others...))
+	return s.RunJobs(ctx, jobs)
 }
 
 // TableJob returns a job that changes only its table, and reads only that table and its parents.

@@ -17,7 +17,6 @@ type aging struct {
 	subject      *subject
 	lateChildren []*table // the tables whose new rows refer to the heirs
 	hasHeirs     bool
-	knowsPast    bool // the models' earlier states come from the change history
 
 	updates map[*dataset.Column]string // SQL for the last-modified times of row t
 	aged    map[*dataset.Column]string // SQL for its state and event times
@@ -31,27 +30,34 @@ type life struct {
 	secondary         []*dataset.Column // further states, which change together with the first
 	events, touches   []*dataset.Column
 	traits            map[*dataset.Column]string // see readTraits
+	knowsPast         bool                       // the models' earlier states come from the change history
+}
+
+// needsHeirs reports whether a table's rows get models.
+func (t *table) needsHeirs(l life) bool {
+	return t.canAge() && (len(l.transient) > 0 || len(l.events) > 0 || len(t.lateChildren) > 0)
+}
+
+// findModels examines how a table's rows age, and writes their models. It returns nil if the rows stay as they are.
+func (p *planner) findModels(ctx context.Context, t *table) (*life, error) {
+	if !p.opts.To.After(p.opts.From) || t.Moved || t.Rows == 0 {
+		return nil, nil
+	}
+
+	l, err := p.readLife(ctx, t)
+	if err == nil && t.needsHeirs(l) {
+		err = p.writeAllModels(ctx, t, &l)
+	}
+	if err != nil {
+		return nil, p.db.Tolerate(t, fmt.Errorf("find the models of rows: %w", err))
+	}
+	return &l, nil
 }
 
 // planAging plans the changes of a table's rows until the horizon, except those of derived columns.
-func (p *planner) planAging(ctx context.Context, t *table) error {
-	if !p.opts.To.After(p.opts.From) || t.Moved || t.Rows == 0 {
-		return nil
-	}
-	if err := p.db.Tolerate(t, p.planLife(ctx, t)); err != nil {
-		return fmt.Errorf("plan the aging of rows: %w", err)
-	}
-	return nil
-}
-
-func (p *planner) planLife(ctx context.Context, t *table) error {
-	l, err := p.readLife(ctx, t)
-	if err != nil {
-		return err
-	}
-
-	if t.canAge() && (len(l.transient) > 0 || len(l.events) > 0 || len(t.lateChildren) > 0) {
-		if err := p.writeHeirs(ctx, t, l); err != nil {
+func (p *planner) planAging(ctx context.Context, t *table, l life) error {
+	if t.needsHeirs(l) {
+		if err := p.writeHeirs(ctx, t); err != nil {
 			return err
 		}
 		t.hasHeirs = true
@@ -179,7 +185,7 @@ func (p *planner) inheritChanges(ctx context.Context, t *table, l life) error {
 
 	if l.state != nil {
 		follows = quote.Fill("({knows_past} OR o.{state}::text IN (m.{state}::text, {transient}))", quote.Fields{
-			"knows_past": t.knowsPast,
+			"knows_past": l.knowsPast,
 			"state":      l.state,
 			"transient":  quote.List(l.transient, quote.Literal),
 		})

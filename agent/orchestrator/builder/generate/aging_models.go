@@ -30,30 +30,41 @@ func (t *table) canAge() bool {
 	return t.HasCreationTime() && t.shifts != nil && t.PrimaryKey() != nil && t.Rows >= inspect.MinRows
 }
 
+// modelStep returns by how much the models of a period are older than their heirs. The first period can be shorter.
+func (t *table) modelStep(shift time.Duration) time.Duration { return min(shift, t.end.Sub(t.start)) }
+
+// modelsName returns the support table with the models of a period.
+func (t *table) modelsName(shift time.Duration) string {
+	return fmt.Sprintf("%s_models_%d", t.heirsName, t.modelStep(shift)/day)
+}
+
+// writeAllModels writes the models of all periods. Periods of the same length share them.
+func (p *planner) writeAllModels(ctx context.Context, t *table, l *life) error {
+	for i, shift := range t.shifts {
+		if i > 0 && t.modelsName(shift) == t.modelsName(t.shifts[i-1]) {
+			continue
+		}
+		if err := p.writeModels(ctx, t, l, t.modelsName(shift), t.modelStep(shift)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // writeHeirs creates the table of a table's heirs in each period. Copies from earlier periods are heirs too.
-func (p *planner) writeHeirs(ctx context.Context, t *table, l life) error {
+func (p *planner) writeHeirs(ctx context.Context, t *table) error {
 	k := t.PrimaryKey()
-	length := t.end.Sub(t.start)
 	rows := fmt.Sprintf("SELECT %s, %s, %s, true FROM %s", k, k, k, t)
 	write := "CREATE UNLOGGED TABLE " + t.heirsName + " AS "
 	tenantsGrow := slices.ContainsFunc(t.fks, func(f *foreignKey) bool { return f.parent.tenant && !f.frozen })
-	var models string
 
 	for i, shift := range t.shifts {
-		step := min(shift, length) // the first period can be shorter
-		if name := fmt.Sprintf("%s_models_%d", t.heirsName, step/day); name != models {
-			models = name
-			if err := p.writeModels(ctx, t, l, models, step); err != nil {
-				return err
-			}
-		}
-
 		keepsUnchanged := i < len(t.shifts)-1 && t.followsUnchanged()
 		query := quote.Fill(sqlFile("heirs"), quote.Fields{
 			"shift":           dataset.Interval(shift),
-			"since":           dataset.Timestamp(t.end.Add(-step)),
+			"since":           dataset.Timestamp(t.end.Add(-t.modelStep(shift))),
 			"rows":            rows,
-			"models":          models,
+			"models":          t.modelsName(shift),
 			"keeps_unchanged": keepsUnchanged,
 		})
 		if err := p.db.Run(ctx, write+query); err != nil {
@@ -81,13 +92,13 @@ func (p *planner) writeHeirs(ctx context.Context, t *table, l life) error {
 
 // writeModels pairs the rows with models that are older by a step. A model must have been in the same phase: of the
 // same kind, with the same events and kinds of children. It should have had a similar activity and age.
-func (p *planner) writeModels(ctx context.Context, t *table, l life, name string, step time.Duration) error {
+func (p *planner) writeModels(ctx context.Context, t *table, l *life, name string, step time.Duration) error {
 	since := t.end.Add(-step)
 	d := description{activity: "0::float8", changed: "false", leftState: "false", unsettled: "false", progress: "0",
 		cohorts: cohortLimits(step, since.Sub(t.oldest))}
-	d.addOwnColumns(t, l, since)
+	d.addOwnColumns(t, *l, since)
 	if l.state != nil {
-		if err := p.addPastStates(ctx, t, l.state, &d, name+"_past", since); err != nil {
+		if err := p.addPastStates(ctx, t, l, &d, name+"_past", since); err != nil {
 			return fmt.Errorf("read the history of %s: %w", l.state.Name, err)
 		}
 	}
@@ -186,9 +197,9 @@ func (g *Generator) dropMissingHeirs(ctx context.Context, t *table) error {
 
 // addPastStates makes the state a part of the phase, if the change history knows the models' states at a time. Today's
 // rows show an earlier state only through their events and children. name is that of a new support table.
-func (p *planner) addPastStates(ctx context.Context, t *table, state *dataset.Column, d *description, name string,
-	at time.Time) error {
-	t.knowsPast = false // the history may have covered only a shorter first period
+func (p *planner) addPastStates(ctx context.Context, t *table, l *life, d *description, name string, at time.Time) error {
+	state := l.state
+	l.knowsPast = false // the history may have covered only a shorter first period
 	sourceTime := at.Add(p.opts.Backdate)
 	loaded, err := p.opts.LoadPast(ctx, p.db, t.Table, state, name, sourceTime)
 	if err != nil || !loaded {
@@ -199,7 +210,7 @@ func (p *planner) addPastStates(ctx context.Context, t *table, state *dataset.Co
 	d.joins += fmt.Sprintf(" LEFT JOIN %s past ON past.%s = t.%s", name, k, k)
 	d.phase = append(d.phase, fmt.Sprintf("CASE WHEN v.is_model THEN past.%s ELSE t.%s END::text", state, state))
 	d.leftState = fmt.Sprintf("past.%s IS DISTINCT FROM t.%s", state, state)
-	t.knowsPast = true
+	l.knowsPast = true
 	p.db.Notef(t, "%s ages as in the change history since %s; once that expires, the same seed gives other rows",
 		state.Name, sourceTime.UTC().Format(time.DateOnly))
 	return nil

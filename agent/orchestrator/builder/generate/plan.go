@@ -23,12 +23,12 @@ type planner struct {
 type planningStep func(context.Context, *planner, *table) error
 
 // eachInParallel runs a step for each table, under the rules of EachTable.
-func (p *planner) eachInParallel(ctx context.Context, tables []*table, step planningStep, others ...dataset.Job) error {
+func (p *planner) eachInParallel(ctx context.Context, tables []*table, step planningStep) error {
 	var bases []*dataset.Table
 	for _, t := range tables {
 		bases = append(bases, t.Table)
 	}
-	return p.db.EachTable(ctx, bases, p.jobFor(tables, step), others...)
+	return p.db.EachTable(ctx, bases, p.jobFor(tables, step))
 }
 
 // eachInAnyOrder is like eachInParallel, for a step that does not depend on its own results for other tables.
@@ -86,15 +86,7 @@ func (p *planner) plan(ctx context.Context, others []dataset.Job) error {
 		return err
 	}
 
-	err = p.eachInParallel(ctx, ordered, func(ctx context.Context, p *planner, t *table) error {
-		defer p.db.Progress.Advance("plan", t.Label(), t.Work(dataset.Planning))
-		defer t.recordAgedColumns()
-		if t.NewRows == 0 {
-			return p.planAging(ctx, t)
-		}
-		return dataset.RunSteps(ctx, t, p.planReplay, p.readSpans, p.planAging)
-	}, append(fanOutJobs(ordered), others...)...)
-
+	err = p.db.RunJobs(ctx, slices.Concat(p.planningJobs(ordered), fanOutJobs(ordered), others))
 	for _, t := range ordered {
 		t.stageParentsOfStandIns()
 		t.recordCounters()
