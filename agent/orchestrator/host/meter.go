@@ -14,7 +14,7 @@ type Meter interface {
 // CPUTimes is how long a process has run, and how long it was ready to run but had to wait for a CPU.
 type CPUTimes struct {
 	Running, Waiting time.Duration
-	ReadBytes        int64 // from the disk rather than the page cache
+	ReadBytes        int64 `json:",omitzero"` // from the disk rather than the page cache
 }
 
 // Since returns the increase since an earlier reading, or zeros if either is unknown.
