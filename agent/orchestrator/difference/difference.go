@@ -65,15 +65,16 @@ func (d Difference) HidesValues() bool { return d.Column != "" && d.Kind != Brok
 func (d Difference) Remedy() string { return remedies[d.Kind] }
 
 var remedies = map[Kind]string{
-	OutdatedSchema: "With follow = on, test with --wait. Otherwise, run ALTER PREDICTIVE INSTANCE ... REFRESH.",
-	Sample:         "Use an instance with fidelity = full.",
-	Excluded:       "Check this on a restored backup, or mask the data instead of excluding it.",
-	Masked:         "Check the real values with a query, or use an instance without this mask.",
-	Generated:      "Use an instance without a horizon.",
-	BrokenRule:     "Use an instance without a horizon.",
-	PartitionsEnd:  "Add partitions on the primary, or schedule a job that adds them.",
-	Omitted:        "See foreshadow.instance_reports for the reason, and refresh the instance after removing it.",
-	NotGrown:       "Run ALTER PREDICTIVE INSTANCE ... REFRESH, or set the table's size with the parameter volume.",
+	OutdatedSchema: "Run ALTER PREDICTIVE INSTANCE ... REFRESH. An instance with follow = on takes over a change of the " +
+		"schema by itself, which --wait awaits, but not a backfill.",
+	Sample:        "Use an instance with fidelity = full.",
+	Excluded:      "Check this on a restored backup, or mask the data instead of excluding it.",
+	Masked:        "Check the real values with a query, or use an instance without this mask.",
+	Generated:     "Use an instance without a horizon.",
+	BrokenRule:    "Use an instance without a horizon.",
+	PartitionsEnd: "Add partitions on the primary, or schedule a job that adds them.",
+	Omitted:       "See foreshadow.instance_reports for the reason, and refresh the instance after removing it.",
+	NotGrown:      "Run ALTER PREDICTIVE INSTANCE ... REFRESH, or set the table's size with the parameter volume.",
 }
 
 // Subject names what differs.

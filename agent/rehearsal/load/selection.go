@@ -162,12 +162,12 @@ func (p *Projection) SetsSearchPath() bool {
 	return false
 }
 
-// Omissions describes what was left out of the load, with one remark for each reason.
+// Omissions describes what was left out of the load, with one remark for each reason. Catalog queries are not worth one.
 func (p *Projection) Omissions() (remarks rehearsal.Notes) {
 	const examples = 3
 	omitted := map[class][]string{}
 	for _, o := range p.selected.sorted() {
-		if !o.isLoad() && o.class != internal {
+		if !o.isLoad() && o.class != internal && o.class != catalogQuery {
 			omitted[o.class] = append(omitted[o.class], Subject(o.parsed))
 		}
 	}

@@ -46,12 +46,12 @@ func (j *judgment) judgeLocks() {
 		if mayBeStarved || j.Runs[MigrationRun].Server.Saturated && s.LongestBlock < slowerBy*limit {
 			verdict = rehearsal.Unknown
 		}
-		j.recordBlock(i, verdict, fmt.Sprintf("waited %s for %s, and held it for %s", units.Milliseconds(s.Waited),
-			cmp.Or(s.Lock, "a lock"), units.Milliseconds(s.Held)))
+		j.recordBlock(i, verdict, fmt.Sprintf("waited %s for %s, and held it for %s, which delayed a call by %s",
+			units.Milliseconds(s.Waited), cmp.Or(s.Lock, "a lock"), units.Milliseconds(s.Held), units.Milliseconds(s.LongestBlock)))
 	}
 
 	isExcused := func(h LockHold) bool { return h.Held > j.MaxBlock && h.verdict(j.MaxBlock) == rehearsal.Pass }
-	if slices.ContainsFunc(holds, isExcused) {
+	if len(j.blocks) == 0 && slices.ContainsFunc(holds, isExcused) {
 		j.addDetail("a lock exceeded max_block only because the migration waited for a CPU or for the test's measurements")
 	}
 
@@ -97,7 +97,7 @@ func (h LockHold) diskRemark(limit time.Duration) string {
 	if h.Used.Running > limit || h.Used.ReadBytes < minRemarkableRead {
 		return ""
 	}
-	return fmt.Sprintf(" (it read %s from disk, and may be faster if the primary has the table in memory)", units.Size(h.Used.ReadBytes))
+	return fmt.Sprintf("; it read %s from disk, and may be faster if the primary has the table in memory", units.Size(h.Used.ReadBytes))
 }
 
 // blockedBy describes the calls that a lock blocks, or returns "" if no known statement conflicts with it.
@@ -147,8 +147,7 @@ func (j *judgment) recordBlock(step int, verdict, problem string) {
 	}
 
 	if s.Blocked > 0 {
-		problem = fmt.Sprintf("blocked calls (%d), the longest for %s: it %s", s.Blocked,
-			units.Milliseconds(s.LongestBlock), problem)
+		problem += fmt.Sprintf(" (blocked calls: %d)", s.Blocked)
 	}
 	if verdict == rehearsal.Unknown {
 		problem += ", but the host was saturated"

@@ -92,7 +92,7 @@ func TestOppositeLockOrderIsWeighedByItsVictims(t *testing.T) {
 	checkVerdicts(t, Script, []verdictCase{
 		{"opposite order", all(slow, opposite), fail, "4.0 times"},
 		{"same order", all(slow, writes(10, "update a", "update b", "insert a")), pass, ""},
-		{"fast", all(fast, opposite), pass, "possible but unlikely"},
+		{"fast", all(fast, opposite), pass, "is unlikely"},
 		{"fast under heavy traffic", all(fast, writes(500, "update b", "update a")), fail, "deadlock"},
 		{"two transactions", all(slow, opposite, func(r *Record) { r.Contention.Requests[1].Transaction = "2" }), pass, ""},
 		{"locked in advance", all(requestsLock("b", 0.5), slow, opposite), pass, ""},

@@ -70,8 +70,9 @@ func judgeWriteOrder(j *judgment) {
 
 	verdict := worst.verdict(j.Holds)
 	switch {
+	case verdict == rehearsal.Pass && HasDeadlock(j.Runs[MigrationRun]): // the test has met one, however unlikely
 	case verdict == rehearsal.Pass:
-		j.addDetail("%s; a deadlock is possible but unlikely, unless its transactions are slow or its traffic rises", cause)
+		j.addDetail("%s; a deadlock is unlikely, unless its transactions are slow or its traffic rises", cause)
 	case worst.later.givesUpWithin(deadlockTimeout - window):
 		j.addDetail("%s; the migration is likely to time out there, which prevents a deadlock", cause)
 	default:

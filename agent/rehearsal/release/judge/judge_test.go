@@ -196,6 +196,9 @@ func TestScriptMustApplyItsWholeMigration(t *testing.T) {
 		{"lost privileges of an unavailable role", all(loses, sendsLoad, unavailable), unknown, "may need"},
 		{"unavailable role", unavailable, pass, "Not checked: the privileges of a statement's own role, because it is missing"},
 		{"failure precedes doubt", all(loses, callsAfter(4, failure("42703"))), fail, "42703"},
+		{"old schema is needed", callsAfter(4, failure("42703")), fail, adviceCompatible},
+		{"rule rejects the writes", callsAfter(4, failure("23P01")), fail, adviceRule},
+		{"privilege is missing", callsAfter(4, failure("42501")), fail, advicePrivilege},
 		{"needs disk space", func(r *Record) { r.Needs = &rehearsal.Needs{DiskPeak: 1 << 30} }, pass, "of disk"},
 	})
 }
@@ -277,7 +280,7 @@ func TestLocksFailOnlyIfTheyBlockTheLoad(t *testing.T) {
 		{"idle in a transaction", cpu(3000*ms, 5*ms, 40*ms), fail, "blocks reads"},
 		{"tool may wait for a CPU", cpu(1600*ms, 100*ms, 400*ms), unknown, "saturated"},
 
-		{"long wait", all(waits(1001), func(r *Record) { r.Steps[0].Blocked = 7 }), fail, "blocked calls (7)"},
+		{"long wait", all(waits(1001), func(r *Record) { r.Steps[0].Blocked = 7 }), fail, "(blocked calls: 7)"},
 		{"short wait", waits(1000), pass, ""},
 		{"wait is due to the CPU", all(waits(3000), cpu(3000*ms, 0, 2400*ms)), pass, ""},
 		{"long wait on a saturated host", all(waits(2999), saturated), unknown, "saturated"},
