@@ -29,7 +29,7 @@ tell_story() {
   local test="foreshadow test -U alice --instance next_quarter --with max_block=250ms"
   run_shown 0 "echo 'ALTER TABLE events ALTER COLUMN id TYPE bigint' >bigint.sql"
   run_shown 1 "$test --migration bigint.sql >fail.txt"
-  run_shown 0 "head -n 1 fail.txt"
+  run_shown 0 "head -n 4 fail.txt"
 
   headline "5. The fix that comes with the finding passes"
   run_shown 0 "$test --fix public.events.id >pass.txt"

@@ -59,6 +59,7 @@ runs:
           echo "**unknown**: the test did not run; see the log" >"$reports/summary.md"
           [ -z "$INPUT_QUERIES" ] || set -- "$@" "--queries=$INPUT_QUERIES"
           [ -z "$INPUT_COMMAND" ] || set -- "$@" -- sh -ec "$INPUT_COMMAND"
+          export FORESHADOW_ANNOTATIONS_FILE="$reports/annotations.txt" # unlike a flag, an earlier client ignores it
           foreshadow test --markdown-file="$reports/summary.md" --junit-file="$reports/junit.xml" "$@" || status=$?
 
           head -c 1000000 "$reports/summary.md" >>"$GITHUB_STEP_SUMMARY" # GitHub rejects more than 1 MiB
@@ -76,6 +77,7 @@ runs:
         echo "::stop-commands::$token"
         status=0
         url=
+        reports=
         case $INPUT_OPERATION in
           test) run_test "$@" ;;
           copy) url=$(run_copy --reset "$@") || status=$? ;;
@@ -86,6 +88,7 @@ runs:
             ;;
         esac
         printf '\n::%s::\n' "$token"
+        [ ! -f "$reports/annotations.txt" ] || cat "$reports/annotations.txt" # the client has escaped their texts
 
         if [ -n "$url" ]; then
           after_user=${url#*://*:}

@@ -43,6 +43,7 @@ type testCommand struct {
 	Format            string            `help:"Report format: text, json, markdown or junit." enum:"text,json,markdown,junit" default:"text"`
 	MarkdownFile      string            `help:"Also write the report to this file, as Markdown." placeholder:"FILE" type:"path"`
 	JUnitFile         string            `name:"junit-file" help:"Also write the report to this file, as JUnit XML." placeholder:"FILE" type:"path"`
+	AnnotationsFile   string            `help:"Also write the findings to this file, as workflow commands that make GitHub annotate their lines." placeholder:"FILE" type:"path"`
 
 	program []string // the command after --
 }
@@ -90,11 +91,18 @@ func countFlag(parsed *kong.Context, name string) (count int) {
 
 // releaseReport is the command's output. Times are in milliseconds.
 type releaseReport struct {
-	Rehearsal  int64           `json:"rehearsal"`
-	Instance   string          `json:"instance"`
-	Kind       string          `json:"kind,omitempty"`
-	Verdict    string          `json:"verdict"`
-	Reason     string          `json:"reason"`
+	Rehearsal int64  `json:"rehearsal"`
+	Instance  string `json:"instance"`
+	Kind      string `json:"kind,omitempty"`
+	Verdict   string `json:"verdict"`
+	Reason    string `json:"reason"`
+
+	// These are the parts of Reason.
+	Summary string `json:"summary"`
+	Cause   string `json:"cause,omitempty"`
+	Next    string `json:"next,omitempty"`
+	Caveats string `json:"caveats,omitempty"`
+
 	Steps      []releaseStep   `json:"steps"`
 	Statements []loadStatement `json:"statements"`
 	Queries    []newStatement  `json:"queries,omitempty"`
@@ -103,6 +111,8 @@ type releaseReport struct {
 	Tool       string               `json:"tool,omitempty"`
 	Skipped    []migrations.Skipped `json:"skipped,omitempty"`
 	SaferFiles []migrations.File    `json:"safer_files,omitempty"`
+
+	width int // of the terminal; 0 if lines are not wrapped
 }
 
 type releaseStep struct {
@@ -118,6 +128,9 @@ type releaseStep struct {
 	WAL          *int64   `json:"wal_bytes"`
 	Verdict      *string  `json:"verdict"`
 	Detail       *string  `json:"detail"`
+
+	File string `json:"file,omitempty" db:"-"`
+	Line int64  `json:"line,omitempty" db:"-"`
 }
 
 type loadStatement struct {
@@ -153,12 +166,14 @@ func (c testCommand) Run(ctx context.Context, t terminal.Streams) error {
 
 	r, err := c.testUntilPrepared(ctx, t)
 	if err == nil {
+		r.locateQueries(c.Queries)
 		err = r.print(t.Out, c.Format)
 	}
 	if err != nil {
 		r = c.reportError(t, terminal.ServerError(err))
 	}
-	if err := errors.Join(r.save(c.MarkdownFile, "markdown"), r.save(c.JUnitFile, "junit")); err != nil {
+	err = errors.Join(r.save(c.MarkdownFile, "markdown"), r.save(c.JUnitFile, "junit"), r.save(c.AnnotationsFile, "annotations"))
+	if err != nil {
 		terminal.PrintError(err, t.Err)
 		return terminal.Failure(2)
 	}

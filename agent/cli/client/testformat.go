@@ -17,6 +17,8 @@ import (
 )
 
 func (r *releaseReport) print(out io.Writer, format string) error {
+	r.splitReason()
+	r.width = terminal.Width(out)
 	if format == "json" {
 		e := json.NewEncoder(out)
 		e.SetIndent("", "  ")
@@ -54,7 +56,7 @@ var testFormats = template.Must(template.New("").Funcs(template.FuncMap{
 	"text": value[string], "count": value[int64], "size": units.Size[int64],
 	"code":          func(s string) string { return markdownCode(&s) },
 	"paragraphCode": func(s string) string { return strings.ReplaceAll(markdownCode(&s), `\|`, "|") },
-	"indent":        func(s string) string { return "    " + strings.NewReplacer("\n", "\n    ", "\r", " ").Replace(s) },
+	"codeBlock":     markdownBlock,
 	"ms":            func(ms *float64) string { return units.Milliseconds(value(ms)) },
 	"seconds":       func(ms *float64) float64 { return value(ms) / 1000 },
 	"markdown":      func(s string) string { return markdownText(&s) },
@@ -82,6 +84,15 @@ func markdownCode(text *string) string {
 		return "`" + strings.ReplaceAll(s, "|", `\|`) + "`"
 	}
 	return markdownText(text)
+}
+
+// markdownBlock makes a block of SQL, with a fence that is longer than any in the text.
+func markdownBlock(text string) string {
+	fence := "```"
+	for strings.Contains(text, fence) {
+		fence += "`"
+	}
+	return fence + "sql\n" + text + "\n" + fence
 }
 
 func value[T any](p *T) (v T) {

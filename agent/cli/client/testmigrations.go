@@ -128,10 +128,11 @@ func (h instanceHistory) withConnection(do func(*pgx.Conn) error) error {
 	return do(conn)
 }
 
-// addPlan names the tool and the skipped files, and rewrites a safer script for the tool.
+// addPlan names the tool, the skipped files and the places of findings, and rewrites a safer script for the tool.
 func (r *releaseReport) addPlan(plan *migrations.Plan) {
 	r.Tool = plan.Tool
 	r.Skipped = plan.Skipped
+	r.locateSteps(plan)
 	for _, remark := range slices.Concat(plan.Remarks, summarizeSkipped(plan.Skipped)) {
 		r.Steps = append(r.Steps, releaseStep{Phase: phaseDetail, Detail: &remark})
 	}

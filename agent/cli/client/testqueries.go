@@ -2,6 +2,7 @@ package client
 
 import (
 	"maps"
+	"slices"
 	"strings"
 
 	"foreshadow/cluster/textfile"
@@ -59,8 +60,18 @@ func (c testCommand) withQueries() (map[string]string, error) {
 	return with, nil
 }
 
-// NewStatements returns the new statements that have a finding or a note.
-func (r *releaseReport) NewStatements() []releaseStep { return r.stepsOf(phaseQuery) }
+// NewStatements returns the new statements that have a finding or a note, except the one in the diagnosis.
+func (r *releaseReport) NewStatements() []releaseStep {
+	return slices.DeleteFunc(r.stepsOf(phaseQuery), r.isExplained)
+}
+
+// Label returns a new statement's verdict, or "note" for one that passes.
+func (s releaseStep) Label() string {
+	if value(s.Verdict) == verdictPass {
+		return "note"
+	}
+	return value(s.Verdict)
+}
 
 // Lines returns the lines of a step's detail.
 func (s releaseStep) Lines() []string { return strings.Split(value(s.Detail), "\n") }

@@ -86,32 +86,12 @@ func TestLongReportsAreShortenedAndHaveUniqueCases(t *testing.T) {
 	}
 }
 
-func TestTextReportBeginsWithVerdictAndAdvice(t *testing.T) {
-	t.Parallel()
-	r := releaseReport{Verdict: "fail", Reason: "why", Steps: []releaseStep{{Phase: "stop", Duration: new(5.0), Detail: new("d")},
-		{Statement: new("DROP\n a"), Lock: new("SHARE"), Held: new(2000.0), Blocked: new(int64(3)), LongestBlock: new(7.0),
-			Rewritten: new(int64(0)), Verdict: new("fail"), Detail: new("e")}}}
-	r.Steps = append(r.Steps, releaseStep{Phase: "advice", Detail: new("Use:"), Statement: new("DROP b")},
-		releaseStep{Phase: "statement", Statement: new("SELECT 1"), Verdict: new("unknown"), Detail: new("was not run")})
-	var out strings.Builder
-	want := "fail: why\n\nSafer: Use:\nDROP b\n\n" +
-		"stop\n  took 5 ms\n  note: d\nDROP a\n  took 0 ms; held SHARE for 2 s; blocked 3 calls, the longest for 7 ms\n" +
-		"  fail: e\n\nSELECT 1\n  unknown: was not run\n"
-	if err := r.print(&out, "text"); err != nil || out.String() != want {
-		t.Errorf("report = %q, %v; want %q", &out, err, want)
-	}
-}
-
 func TestLongAdviceFollowsTheSteps(t *testing.T) {
 	t.Parallel()
 	r := releaseReport{Steps: []releaseStep{{Statement: new("DROP a")},
 		{Phase: "advice", Detail: new("Use:"), Statement: new(strings.Repeat("CALL b;\n", 30))}}}
-	for _, format := range []string{"text", "markdown"} {
-		var out strings.Builder
-		err := r.print(&out, format)
-		before, after, _ := strings.Cut(out.String(), "DROP a")
-		if err != nil || strings.Contains(before, "CALL") || strings.Count(after, "CALL") != 30 {
-			t.Errorf("%s report = %q, %v; want the whole script after the step", format, &out, err)
-		}
+	before, after, _ := strings.Cut(printed(t, &r, "text"), "DROP a")
+	if strings.Contains(before, "CALL") || strings.Count(after, "CALL") != 30 {
+		t.Errorf("report = %q before the step and %q after it, want the whole script after it", before, after)
 	}
 }

@@ -9,6 +9,7 @@ const (
 
 	phaseAdvice    = "advice"
 	phaseDetail    = "detail"
+	phaseMigration = "migration"
 	phaseQuery     = "query"
 	phaseRepeat    = "repeat"
 	phaseStatement = "statement"

@@ -29,6 +29,16 @@ func IsTerminal(stream any) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
+// Width returns the number of columns of a stream, or 0 if it is not a terminal.
+func Width(stream any) int {
+	f, ok := stream.(*os.File)
+	if !ok {
+		return 0
+	}
+	width, _, _ := term.GetSize(int(f.Fd()))
+	return max(0, width)
+}
+
 // AreMerged reports whether standard output and standard error lead to the same file or pipe, as after 2>&1.
 func (t Streams) AreMerged() bool {
 	out, isOutFile := t.Out.(*os.File)

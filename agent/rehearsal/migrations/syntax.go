@@ -33,9 +33,14 @@ func (p *Plan) CheckSyntax(parse func(script string) error) error {
 	return nil
 }
 
-// place returns the file and the line of a byte offset in a query. Tools drop lines and replace placeholders, so the
-// lines of the queries are searched in the file, in their order.
+// place returns the file and the line of a byte offset in a query.
 func (u unit) place(query, offset int) string {
+	return fmt.Sprintf("%s:%d", u.source.path, u.lineOf(query, offset))
+}
+
+// lineOf returns the line number of a byte offset in a query. Tools drop lines and replace placeholders, so the lines of the
+// queries are searched in the file, in their order.
+func (u unit) lineOf(query, offset int) int {
 	text := u.queries[query]
 	if end := strings.IndexByte(text[offset:], '\n'); end >= 0 {
 		text = text[:offset+end]
@@ -55,5 +60,5 @@ func (u unit) place(query, offset int) string {
 			}
 		}
 	}
-	return fmt.Sprintf("%s:%d", u.source.path, current+1)
+	return current + 1
 }

@@ -1,0 +1,213 @@
+package client
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/rehearsal/migrations"
+	"foreshadow/sql/lexer"
+)
+
+// The agent joins the parts of a reason with these words.
+const (
+	causeLabel = "Cause: "
+	nextLabel  = " Next: "
+
+	seeSaferStatements = "Use the safer statements in the report."
+)
+
+// splitReason fills in the parts of the reason. The reason of an error that prevented the test has no parts.
+func (r *releaseReport) splitReason() {
+	r.Summary = r.Reason
+	if r.Kind == "" {
+		return
+	}
+
+	summary, rest, _ := strings.Cut(r.Reason, ". ")
+	r.Summary = strings.TrimSuffix(summary, ".")
+	rest = " " + rest
+	if i := strings.LastIndex(rest, nextLabel); i >= 0 && r.Verdict != verdictPass {
+		r.Next = rest[i+len(nextLabel):]
+		rest = rest[:i]
+	}
+
+	if cause, isCause := strings.CutPrefix(strings.TrimSpace(rest), causeLabel); isCause {
+		r.Cause = cause
+	} else {
+		r.Caveats = strings.TrimSpace(rest)
+	}
+}
+
+// diagnosis is what a reader needs first: the statement at fault, the evidence, and the fix.
+type diagnosis struct {
+	Step     *releaseStep // may be nil
+	Evidence []string
+	Next     string
+	Script   *releaseStep // the advice with safer statements; may be nil
+}
+
+// Diagnosis explains the verdict.
+func (r *releaseReport) Diagnosis() diagnosis {
+	d := diagnosis{Step: r.citedStep(), Next: r.Next}
+	switch {
+	case d.Step != nil && d.Step.Phase == phaseQuery:
+		d.Evidence = d.Step.Lines()
+	case d.Step != nil:
+		rest := strings.TrimPrefix(r.Cause, d.Step.Name())
+		if message, isError := strings.CutPrefix(rest, ": "); isError {
+			d.Evidence = []string{message}
+		} else {
+			d.Evidence = []string{"it" + rest}
+		}
+	case r.Cause != "":
+		d.Evidence = []string{r.Cause}
+		d.Step = r.onlyChange()
+	}
+
+	for _, advice := range r.Advice() {
+		if value(advice.Statement) != "" {
+			d.Script = &advice
+		}
+		if detail := value(advice.Detail); !strings.Contains(d.Next, detail) {
+			d.Next = strings.TrimSpace(strings.Replace(d.Next, seeSaferStatements, "", 1) + " " + detail)
+		}
+	}
+	return d
+}
+
+// citedStep returns the step of the change, or the new statement, with which the cause begins.
+func (r *releaseReport) citedStep() *releaseStep {
+	for i, s := range r.Steps {
+		isCited := strings.HasPrefix(r.Cause, s.Name()+" ") || strings.HasPrefix(r.Cause, s.Name()+": ")
+		if isCited && s.Statement != nil && s.Verdict != nil && s.Phase != phaseStatement {
+			return &r.Steps[i]
+		}
+	}
+	return nil
+}
+
+// onlyChange returns the step that has broken a statement of the application, if no other can have done it.
+func (r *releaseReport) onlyChange() *releaseStep {
+	isChange := func(s releaseStep) bool {
+		return s.isOfChange() && s.Statement != nil && lexer.TransactionControl(*s.Statement) == lexer.NoControl && !s.isSetting()
+	}
+	isCited := func(s releaseStep) bool { return s.Phase == phaseStatement && strings.HasPrefix(r.Cause, s.Name()) }
+
+	i := slices.IndexFunc(r.Steps, isChange)
+	if i < 0 || slices.ContainsFunc(r.Steps[i+1:], isChange) || !slices.ContainsFunc(r.Steps, isCited) {
+		return nil
+	}
+	return &r.Steps[i]
+}
+
+// isExplained reports whether the diagnosis already says what a step says.
+func (r *releaseReport) isExplained(s releaseStep) bool {
+	if cited := r.citedStep(); cited != nil && *cited == s {
+		return true
+	}
+	isAboutCause := s.Statement == nil || strings.HasPrefix(r.Cause, s.Name())
+	return s.Verdict != nil && isAboutCause && strings.Contains(r.Reason, strings.TrimSuffix(value(s.Detail), "."))
+}
+
+// locateSteps sets the file and the line of the steps that a report can point to.
+func (r *releaseReport) locateSteps(plan *migrations.Plan) {
+	r.splitReason()
+	atFault := r.Diagnosis().Step
+	earlier := map[string]int{}
+	for i := range r.Steps {
+		s := &r.Steps[i]
+		statement := value(s.Statement)
+		position := earlier[statement]
+		earlier[statement]++
+		if !s.isOfChange() || s.Verdict == nil && s != atFault {
+			continue
+		}
+
+		// A retry repeats statements, so that only one that occurs once can be identified.
+		places := plan.Find(statement)
+		if len(places) == 1 {
+			position = 0
+		} else if s.Phase != phaseMigration {
+			continue
+		}
+		if position < len(places) {
+			s.File = relativePath(places[position].Path)
+			s.Line = int64(places[position].Line)
+		}
+	}
+}
+
+// locateQueries sets the file and the line of the new statements. The steps list them in the order of Queries.
+func (r *releaseReport) locateQueries(file string) {
+	remaining := slices.Clone(r.Queries)
+	for i, s := range r.Steps {
+		found := slices.IndexFunc(remaining, func(q newStatement) bool {
+			return s.Phase == phaseQuery && q.Verdict == value(s.Verdict) && lexer.Fold(q.Statement, maxNameLength) == s.Name()
+		})
+		if found >= 0 && value(remaining[found].Line) > 0 {
+			r.Steps[i].File = relativePath(file)
+			r.Steps[i].Line = *remaining[found].Line
+			remaining = slices.Delete(remaining, found, found+1)
+		}
+	}
+}
+
+// relativePath shortens a path below the working directory, which in CI is the root of the repository.
+func relativePath(path string) string {
+	dir, _ := os.Getwd()
+	if relative, err := filepath.Rel(dir, path); err == nil && filepath.IsLocal(relative) {
+		return filepath.ToSlash(relative)
+	}
+	return path
+}
+
+// Place returns the step's file and line, or "".
+func (s releaseStep) Place() string {
+	if s.File == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s:%d", s.File, s.Line)
+}
+
+// maxAnnotations is the number of errors that GitHub shows for one step of a job.
+const maxAnnotations = 10
+
+// These escape the parts of a workflow command.
+var (
+	annotationMessage  = strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A")
+	annotationProperty = strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A", ":", "%3A", ",", "%2C")
+)
+
+// Annotations returns GitHub's workflow commands for the verdict, and for the other findings that have a line.
+func (r *releaseReport) Annotations() (commands []string) {
+	add := func(verdict string, s releaseStep, title, message string) {
+		level := map[string]string{verdictFail: "error", verdictUnknown: "warning"}[verdict]
+		if level == "" || len(commands) == maxAnnotations {
+			return
+		}
+		var place string
+		if s.File != "" {
+			place = fmt.Sprintf("file=%s,line=%d,", annotationProperty.Replace(s.File), s.Line)
+		}
+		commands = append(commands, fmt.Sprintf("::%s %stitle=%s::%s", level, place, annotationProperty.Replace(title),
+			annotationMessage.Replace(message)))
+	}
+
+	d := r.Diagnosis()
+	if r.Kind == "" {
+		add(r.Verdict, releaseStep{}, r.Verdict, r.Reason)
+	} else {
+		message := strings.TrimSpace(strings.Join(append(d.Evidence, d.Next), "\n"))
+		add(r.Verdict, value(d.Step), r.Verdict+": "+r.Summary, cmp.Or(message, r.Reason))
+	}
+	for _, s := range r.Steps {
+		if s.File != "" && !r.isExplained(s) {
+			add(value(s.Verdict), s, value(s.Verdict), value(s.Detail))
+		}
+	}
+	return commands
+}

@@ -1,0 +1,139 @@
+package client
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+func printed(t *testing.T, r *releaseReport, format string) string {
+	t.Helper()
+	var out strings.Builder
+	if err := r.print(&out, format); err != nil {
+		t.Fatal(err)
+	}
+	return out.String()
+}
+
+// blockingReport is about the second of two equal statements in different files. It returns the directory of the files.
+func blockingReport(t *testing.T) (r *releaseReport, dir string) {
+	t.Helper()
+	const statement = "ALTER TABLE orders\n  ALTER id TYPE bigint"
+	const evidence = "blocks reads and writes, holding ACCESS EXCLUSIVE on public.orders for 3.1 s (blocked calls: 47)"
+	r = &releaseReport{Kind: kindRelease, Verdict: verdictFail,
+		Reason: "the migration blocks the application. Cause: ALTER TABLE orders ALTER id TYPE bigint " + evidence +
+			". Next: " + seeSaferStatements,
+		Steps: []releaseStep{
+			{Phase: phaseMigration, Statement: new(statement), Duration: new(5.0)},
+			{Phase: phaseMigration, Statement: new(statement), Duration: new(3100.0), Verdict: new(verdictFail), Detail: new(evidence)},
+			{Phase: phaseAdvice, Detail: new("Use these statements instead:"), Statement: new(strings.Repeat("CALL b;\n", 500) + "END;")},
+			{Phase: phaseDetail, Detail: new("judged 3 of 3 statements")},
+		}}
+	r.locateSteps(readPlan(t, testCommand{Tool: "plain"}, map[string]string{"1.sql": statement, "2,a.sql": "-- again\n\n" + statement + ";"}))
+	return r, filepath.Dir(r.Steps[1].File)
+}
+
+func TestReportGivesThePlaceAndTheEvidenceOnce(t *testing.T) {
+	t.Parallel()
+	r, dir := blockingReport(t)
+	got, _, _ := strings.Cut(printed(t, r, "text"), "CALL")
+	want := `fail: the migration blocks the application
+  --> ` + dir + `/2,a.sql:3
+   | ALTER TABLE orders ALTER id TYPE bigint
+  Cause: it blocks reads and writes, holding ACCESS EXCLUSIVE on public.orders for 3.1 s (blocked calls: 47).
+  Next: Use these statements instead:
+  See the script at the end of this report.
+
+ALTER TABLE orders ALTER id TYPE bigint
+  took 5 ms
+
+- judged 3 of 3 statements
+
+The safer script:
+`
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("report (-want +got):\n%s", diff)
+	}
+}
+
+func TestMarkdownFoldsScriptsAndDetails(t *testing.T) {
+	t.Parallel()
+	r, _ := blockingReport(t)
+	report := printed(t, r, "markdown")
+	visible := regexp.MustCompile(`(?s)</summary>.*?</details>`).ReplaceAllString(report, "")
+	if strings.Count(visible, "\n") > 20 || strings.Count(visible, "ACCESS EXCLUSIVE") != 1 || strings.Count(report, "CALL") != 500 {
+		t.Errorf("visible lines = %s, want at most 20 with the evidence once, and the whole script folded", visible)
+	}
+}
+
+func TestAnnotationNamesTheLineAndStaysOneCommand(t *testing.T) {
+	t.Parallel()
+	r, dir := blockingReport(t)
+	r.Reason += " 5%\n::error::b"
+	want := "::error file=" + dir + "/2%2Ca.sql,line=3,title=fail%3A the migration blocks the application::it blocks reads and writes, " +
+		"holding ACCESS EXCLUSIVE on public.orders for 3.1 s (blocked calls: 47).%0A5%25%0A::error::b Use these statements instead:\n"
+	if got := printed(t, r, "annotations"); got != want {
+		t.Errorf("annotations = %q, want %q", got, want)
+	}
+}
+
+func TestJSONHasTheReasonAndItsParts(t *testing.T) {
+	t.Parallel()
+	for reason, want := range map[string]releaseReport{
+		"it ends. Cause: a.b: no. Next: Do this. And that.": {Verdict: verdictFail, Summary: "it ends", Cause: "a.b: no.",
+			Next: "Do this. And that."},
+		"it holds 1.5 s. Not checked: a. Next: b.": {Verdict: verdictPass, Summary: "it holds 1.5 s", Caveats: "Not checked: a. Next: b."},
+		"all is well.": {Verdict: verdictPass, Summary: "all is well"},
+	} {
+		want.Kind = kindRelease
+		want.Reason = reason
+		var got releaseReport
+		text := printed(t, &releaseReport{Kind: want.Kind, Verdict: want.Verdict, Reason: reason}, "json")
+		if err := json.Unmarshal([]byte(text), &got); err != nil {
+			t.Fatal(err)
+		}
+		if diff := cmp.Diff(want, got, cmp.AllowUnexported(releaseReport{})); diff != "" {
+			t.Errorf("report (-want +got):\n%s", diff)
+		}
+	}
+}
+
+func TestBrokenStatementPointsToAChangeOnlyIfThereIsNoOther(t *testing.T) {
+	t.Parallel()
+	const rename = "ALTER TABLE a RENAME b TO c"
+	for other, wantsPlace := range map[string]bool{"SET lock_timeout = 100": true, "DROP TABLE d": false} {
+		r := &releaseReport{Kind: kindRelease, Verdict: verdictFail, Reason: "it breaks. Cause: SELECT b FROM a fails afterward.",
+			Steps: []releaseStep{{Phase: phaseMigration, Statement: new(other)}, {Phase: phaseMigration, Statement: new(rename)},
+				{Phase: phaseStatement, Statement: new("SELECT b FROM a"), Verdict: new(verdictFail), Detail: new("fails afterward")}}}
+		r.locateSteps(readPlan(t, testCommand{Tool: "plain"}, map[string]string{"1.sql": other + ";\n" + rename}))
+
+		got := printed(t, r, "text")
+		if strings.Contains(got, "1.sql:2\n   | "+rename) != wantsPlace || strings.Count(got, "fails afterward") != 1 {
+			t.Errorf("report after %s = %q, want the evidence once, and a place: %t", other, got, wantsPlace)
+		}
+	}
+}
+
+func TestNewStatementHasTheLineOfItsFile(t *testing.T) {
+	t.Parallel()
+	r := &releaseReport{Kind: kindRelease, Verdict: verdictFail, Reason: "it reads too much. Cause: TABLE a scans a.",
+		Steps:   []releaseStep{{Phase: phaseQuery, Statement: new("TABLE a"), Verdict: new(verdictFail), Detail: new("it scans a\nfix: b;")}},
+		Queries: []newStatement{{Statement: "TABLE\n  a", Verdict: verdictFail, Line: new(int64(7))}}}
+	r.locateQueries("new.sql")
+	want := "fail: it reads too much\n  --> new.sql:7\n   | TABLE a\n  Cause: it scans a\n    fix: b;\n"
+	if got := printed(t, r, "text"); got != want {
+		t.Errorf("report = %q, want %q", got, want)
+	}
+}
+
+func TestLinesFitTheTerminal(t *testing.T) {
+	t.Parallel()
+	r := releaseReport{width: 24}
+	if got, want := r.Line("  Next: ", "Commit after this statement, and retry."), "  Next: Commit after\n    this statement, and\n    retry."; got != want {
+		t.Errorf("lines = %q, want %q", got, want)
+	}
+}
