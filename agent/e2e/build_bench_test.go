@@ -49,6 +49,7 @@ func startHelpdesk(b *testing.B, rows int) *pgtest.Server {
 func measureBuild(b *testing.B, rows int) {
 	pg := startHelpdesk(b, rows)
 	referenceTime, referenceCPU := measureParallelRestore(b, pg)
+	pg.Exec(b, "shop", "GRANT SELECT ON tickets TO PUBLIC") // to see when the agent has the changed rows
 
 	d := startDev(b, "", "--source", pg.DSN("postgres", "shop"), "--log-level", "debug")
 	defer d.stop(b)
@@ -77,7 +78,7 @@ func measureBuild(b *testing.B, rows int) {
 	b.ReportMetric(errorFactor(planned, took.Seconds()), "x-plan-error")
 
 	pg.Exec(b, "shop", changeOnePercent)
-	until(b, alice, "SELECT 1 FROM foreshadow.change_log WHERE relation = 'public.ratings'")
+	until(b, alice, "SELECT 1 FROM tickets WHERE id = 100 AND title LIKE '%!'")
 	began = time.Now()
 	cpuBefore = allCPU()
 	request = d.propose(b, "alice", "ALTER PREDICTIVE INSTANCE future REFRESH")
@@ -86,6 +87,7 @@ func measureBuild(b *testing.B, rows int) {
 	waitForRequest(b, alice, request)
 	b.ReportMetric(time.Since(began).Seconds()/referenceTime.Seconds(), "x-refresh-time")
 	b.ReportMetric((allCPU()-cpuBefore)/referenceCPU, "x-refresh-CPU")
+	b.Log(d.value(b, "alice", "shop", "SELECT result FROM foreshadow.instance_reports WHERE result LIKE 'inspections%'"))
 }
 
 // changeOnePercent updates every hundredth row of the tables of testdata/helpdesk.sql.
@@ -99,11 +101,11 @@ const changeOnePercent = `
 
 // waitForRequest returns when an approved request has been carried out.
 func waitForRequest(b *testing.B, conn *pgx.Conn, request string) {
-	for state := ""; state != "executed"; {
+	for state := ""; state != "EXECUTED"; {
 		<-time.After(250 * time.Millisecond) // faster polling would take CPU time from the build
 		err := conn.QueryRow(b.Context(), "SELECT state FROM foreshadow.requests WHERE request_id = "+request).Scan(&state)
-		if err != nil || state == "failed" {
-			b.Fatalf("state = %q, %v; want executed", state, err)
+		if err != nil || state == "FAILED" {
+			b.Fatalf("state = %q, %v; want EXECUTED", state, err)
 		}
 	}
 }
