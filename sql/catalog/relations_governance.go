@@ -4,7 +4,7 @@ package catalog
 var governanceRelations = []Relation{
 	{
 		Name:    "requests",
-		Comment: "Every request; a governed one needs an approval from each account",
+		Comment: "Recent requests; a governed one needs an approval from each account. SHOW REQUEST finds older ones",
 		Columns: []Column{
 			bigint("request_id"),
 			text("state"),
@@ -69,7 +69,7 @@ var governanceRelations = []Relation{
 	},
 	{
 		Name:    "audit_log",
-		Comment: "Every governance event; each entry's hash covers the previous entry",
+		Comment: "Recent governance events; each entry's hash covers the previous entry. EXPORT AUDIT includes older ones",
 		Columns: []Column{
 			bigint("seq"),
 			timestamptz("at"),

@@ -27,7 +27,7 @@ var instanceRelations = []Relation{
 	},
 	{
 		Name:    "operations",
-		Comment: "Long-running operations, current and recent: initial copies and instance builds",
+		Comment: "Current and recent long-running operations, such as table copies, instance builds, tests, drills and erasures",
 		Columns: []Column{
 			text("operation"),
 			text("object"),

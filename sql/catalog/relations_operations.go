@@ -49,7 +49,7 @@ var operationRelations = []Relation{
 	},
 	{
 		Name:    "notices",
-		Comment: "Notices from policies, successors and capture, one row per receiver",
+		Comment: "Notices about findings, policies, successors and capture, one row per receiver",
 		Columns: []Column{
 			bigint("notice"),
 			timestamptz("at"),
