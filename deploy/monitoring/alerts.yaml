@@ -1,5 +1,5 @@
-# Alerts for Prometheus. Name this file in rule_files; docs/monitoring.md says how to scrape the agents, as the job
-# foreshadow. docs/alerts.md has what to do for each.
+# Alerts for Prometheus. Name this file in rule_files; docs/operate/monitoring.md says how to scrape the agents, as
+# the job foreshadow. docs/alerts.md has what to do for each.
 groups:
   - name: foreshadow
     rules:

@@ -1,4 +1,4 @@
-"""Scores measurements, and formats them as the tables of docs/benchmarks.md."""
+"""Scores measurements, and formats them as the tables of docs/reference/benchmarks.md."""
 
 import math
 import re
