@@ -32,7 +32,7 @@ func openFormat(t *testing.T, version int, agent string) *Node {
 }
 
 // A single agent wrote testdata/format-2.tar.xz, with a new member, a key, a held snapshot and a rejected instance.
-// docs/formats.md names its commit.
+// docs/reference/formats.md names its commit.
 func TestFormat2OpensAndAcceptsDecisions(t *testing.T) {
 	t.Parallel()
 	n, ctx := openFormat(t, 2, "agent-1"), t.Context()

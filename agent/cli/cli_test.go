@@ -29,5 +29,5 @@ func TestStatusScreenMatchesTheManual(t *testing.T) {
 	t.Parallel()
 	_, expected, _ := strings.Cut(read(t, "client/testdata/status.test"), "\n")
 	screen := strings.NewReplacer("----\n", "", "VERSION", version).Replace(expected)
-	block(t, "../../docs/monitoring.md", "status", "```\n"+screen+"```\n")
+	block(t, "../../docs/operate/monitoring.md", "status", "```\n"+screen+"```\n")
 }

@@ -16,7 +16,7 @@ var (
 	codeSpan      = regexp.MustCompile("`[^`]*`")
 	inlineLink    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	referenceLink = regexp.MustCompile(`\]\[(\w+)\]`)
-	pageMention   = regexp.MustCompile(`(?:^|[^/\w])(docs/[\w-]+\.md(?:#[\w-]+)?)`)
+	pageMention   = regexp.MustCompile(`(?:^|[^/\w])(docs/[\w/-]+\.md(?:#[\w-]+)?)`)
 	pageHeading   = regexp.MustCompile(`(?m)^#+ (.*)$`)
 	punctuation   = regexp.MustCompile(`[^a-z0-9 _-]`)
 )

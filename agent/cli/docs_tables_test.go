@@ -45,7 +45,7 @@ func TestDocsTables(t *testing.T) {
 			text.WriteString(describeFlag(code(config.Key(f.Name)), f))
 		}
 	}
-	block(t, "../../docs/settings.md", "settings", text.String())
+	block(t, "../../docs/reference/settings.md", "settings", text.String())
 
 	connection := describeArguments(kong.Must(&client.ConnectionFlags{}).Model.Node)
 	series := describeArguments(kong.Must(&server.SeriesFlags{}).Model.Node)
@@ -74,7 +74,7 @@ func TestDocsTables(t *testing.T) {
 	}
 	text.WriteString("## Connection arguments\n\n" + strings.Join(connection, ""))
 	text.WriteString("\n## Series arguments\n\n" + strings.Join(series, ""))
-	block(t, "../../docs/commands.md", "commands", text.String())
+	block(t, "../../docs/reference/commands.md", "commands", text.String())
 }
 
 // describeArguments returns a list item for each argument and flag of a command, and for flags that exclude each other.
@@ -153,7 +153,7 @@ func TestDocsRelations(t *testing.T) {
 		}
 		text.WriteString("\n")
 	}
-	block(t, "../../docs/sql.md", "relations", strings.TrimSuffix(text.String(), "\n"))
+	block(t, "../../docs/reference/views.md", "relations", strings.TrimSuffix(text.String(), "\n"))
 
 	text.Reset()
 	functions := function.FindAllStringSubmatch(catalog.SQL, -1)
@@ -172,7 +172,7 @@ func TestDocsRelations(t *testing.T) {
 			text.WriteString("-> " + strings.ReplaceAll(strings.TrimSpace(wrap(m[3], ", ")), "\n", "\n   ") + "\n")
 		}
 	}
-	block(t, "../../docs/sql.md", "functions", text.String()+"```\n")
+	block(t, "../../docs/reference/views.md", "functions", text.String()+"```\n")
 }
 
 // columns are the names in a list of columns with their types.

@@ -15,23 +15,16 @@ import (
 	"github.com/alecthomas/kong"
 
 	"foreshadow/agent/config"
+	"foreshadow/agent/e2e/doctest"
 	"foreshadow/sql/catalog"
 )
 
 // pages are what a user reads. A path is relative to this folder.
 func pages(t *testing.T) map[string]string {
 	t.Helper()
-	names, err := filepath.Glob("../../docs/*.md")
-	if err != nil || len(names) == 0 {
-		t.Fatalf("no pages: %v", err)
-	}
 	out := map[string]string{}
-	for _, name := range append(names, "../../README.md", "../../deploy/README.md", "../../deploy/example.yaml") {
-		text, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		out[name] = string(text)
+	for _, name := range append(doctest.Pages(t), "README.md", "deploy/README.md", "deploy/example.yaml") {
+		out["../../"+name] = read(t, "../../"+name)
 	}
 	return out
 }
@@ -120,7 +113,7 @@ func TestDocsNames(t *testing.T) {
 }
 
 // TestDocsInstalled installs the manual into a temporary directory and checks every link there, including the one in
-// the systemd unit.
+// the systemd unit and those that earlier releases print.
 func TestDocsInstalled(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
@@ -138,6 +131,8 @@ func TestDocsInstalled(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	checkReleasedAddresses(t, root+"/usr/share/doc/foreshadow")
+
 	_, page, _ := strings.Cut(read(t, root+"/usr/lib/systemd/system/foreshadow.service"), "Documentation=file:")
 	page, _, _ = strings.Cut(page, "\n")
 	if read(t, root+page) == "" {
@@ -156,11 +151,11 @@ func TestDocsHeadlines(t *testing.T) {
 		t.Fatal("README.md has no figures")
 	}
 
-	sections := strings.Split(read(t, "../../docs/benchmarks.md"), "\n## ")
+	sections := strings.Split(read(t, "../../docs/reference/benchmarks.md"), "\n## ")
 	for item := range strings.SplitSeq(headlines, "\n") {
 		figures := emphasis.FindAllString(item, -1)
 		if !slices.ContainsFunc(sections, func(section string) bool { return tablesContain(section, figures) }) {
-			t.Errorf("no section of docs/benchmarks.md has all of %v in its tables", figures)
+			t.Errorf("no section of docs/reference/benchmarks.md has all of %v in its tables", figures)
 		}
 	}
 }
@@ -191,14 +186,21 @@ func TestDocsExamples(t *testing.T) {
 	}
 }
 
-// TestDocsIndex checks that the index of the manual links to every page.
+// TestDocsIndex checks that the index of the manual links to every page, and that the site's navigation has it.
 func TestDocsIndex(t *testing.T) {
 	t.Parallel()
 	index := read(t, "../../docs/README.md")
+	site := read(t, "../../.mkdocs.yml")
 	for file := range pages(t) {
 		name, ok := strings.CutPrefix(file, "../../docs/")
-		if ok && name != "README.md" && !strings.Contains(index, "]("+name+")") {
+		if !ok || name == "README.md" || movedPages[name] != "" {
+			continue
+		}
+		if !strings.Contains(index, "]("+name+")") {
 			t.Errorf("docs/README.md does not link to %s", name)
+		}
+		if !strings.Contains(site, "- "+name+"\n") {
+			t.Errorf(".mkdocs.yml does not list %s", name)
 		}
 	}
 }
@@ -210,10 +212,10 @@ func TestDocsStatements(t *testing.T) {
 	if len(leads) == 0 {
 		t.Fatal("sql/parse/parse.go has no statements")
 	}
-	reference := read(t, "../../docs/sql.md")
+	reference := read(t, "../../docs/reference/sql.md")
 	for _, l := range leads {
 		if !strings.Contains(reference, "`"+strings.ToUpper(l[1])) {
-			t.Errorf("docs/sql.md has no statement %s", strings.ToUpper(l[1]))
+			t.Errorf("docs/reference/sql.md has no statement %s", strings.ToUpper(l[1]))
 		}
 	}
 }

@@ -134,7 +134,7 @@ func schemaSurface() (lines []string) {
 
 // httpSurface reads the metrics and their labels from the tables that package metrics keeps equal to the program.
 func httpSurface(t *testing.T) (lines []string) {
-	for _, row := range findInFiles(t, "../../docs/monitoring.md", "(?m)^\\| `(foreshadow_\\w+` \\|[^|]*)\\|") {
+	for _, row := range findInFiles(t, "../../docs/operate/monitoring.md", "(?m)^\\| `(foreshadow_\\w+` \\|[^|]*)\\|") {
 		lines = append(lines, "metric "+strings.TrimSpace(strings.NewReplacer("`", "", " |", "").Replace(row)))
 	}
 	for _, server := range []string{"admin", "console"} {

@@ -52,7 +52,7 @@ func (r ciRunner) shell(t *testing.T, script string, variables ...string) (statu
 // checkVerdicts checks the status and the reports of a job for each verdict.
 func (r ciRunner) checkVerdicts(t *testing.T, runJob func(arguments, command, queries string) ciResult) {
 	t.Helper()
-	page := readOptional(t, "../../docs/ci.md")
+	page := readOptional(t, "../../docs/migrations/ci.md")
 	arguments := strings.Join(regexp.MustCompile(`(?m)^ {12}--.*\n`).FindAllString(page, -1), "")
 	_, shown, _ := strings.Cut(page, "\n> **fail**")
 	shown, _, _ = strings.Cut(strings.ReplaceAll(shown, "\n>", ""), "\n")

@@ -18,7 +18,7 @@ import (
 	"foreshadow/agent/e2e/doctest"
 )
 
-// The parts of the manual that run: blocks of SQL, whose login stands behind the language's name, and rows of the table of errors.
+// The parts of the manual that run: blocks of SQL, and rows of the table of errors.
 var (
 	errorRow  = regexp.MustCompile("(?m)^\\| `(\\w{5})` \\|.*\\| `(.+)` \\|$")
 	docTime   = regexp.MustCompile(`'20\d\d-\d\d-\d\d [^']*\+00'`)
@@ -43,6 +43,9 @@ func TestDocs(t *testing.T) {
 		}
 	}
 	runPage := func(page string) {
+		if len(examples[page]) == 0 {
+			t.Fatalf("%s has no examples", page)
+		}
 		for _, e := range examples[page] {
 			t.Run(filepath.Base(page), func(t *testing.T) { d.run(t, e) })
 		}
@@ -50,20 +53,27 @@ func TestDocs(t *testing.T) {
 		delete(examples, page)
 	}
 
-	runPage("docs/tutorial.md") // its requests are the agent's first
+	runPage("docs/start/tutorial.md") // its requests are the agent's first
 	d.decide(t, "DROP PREDICTIVE INSTANCE next_quarter")
-	runPage("docs/instances.md") // other pages use its instance
-	for _, page := range slices.Sorted(maps.Keys(examples)) {
+	runPage("docs/migrations/instances.md") // other pages use its instance
+
+	// Some outputs show what earlier pages have created, so the order must not depend on the manual's sections.
+	byName := func(a, b string) int { return strings.Compare(filepath.Base(a), filepath.Base(b)) }
+	for _, page := range slices.SortedFunc(maps.Keys(examples), byName) {
 		runPage(page)
 	}
 
-	text, err := os.ReadFile("../../docs/sql.md")
+	text, err := os.ReadFile("../../docs/reference/sql.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, row := range errorRow.FindAllStringSubmatch(string(text), -1) {
+	rows := errorRow.FindAllStringSubmatch(string(text), -1)
+	if len(rows) == 0 {
+		t.Fatal("docs/reference/sql.md has no examples of errors")
+	}
+	for _, row := range rows {
 		if err := d.example(t, "analyst", strings.ReplaceAll(row[2], "; ", ";\n")); err == nil || !strings.Contains(err.Error(), "SQLSTATE "+row[1]) {
-			t.Errorf("docs/sql.md: %s gives %v, not %s", row[2], err, row[1])
+			t.Errorf("docs/reference/sql.md: %s gives %v, not %s", row[2], err, row[1])
 		}
 	}
 }
@@ -155,14 +165,14 @@ func checkParameters(t *testing.T, d *dev) {
 	t.Helper()
 	models := strings.Fields(strings.ReplaceAll(d.value(t, "analyst", "shop", "SELECT parameter || '=' || replace(value, ' ', '_') FROM foreshadow.models"), "\n", " "))
 	var named []string
-	for _, row := range section(t, "../../docs/forecasts.md", "## Parameters") {
+	for _, row := range section(t, "../../docs/forecasts/forecasts.md", "## Parameters") {
 		named = append(named, strings.Trim(row[1], "`")+"="+strings.ReplaceAll(strings.Trim(strings.TrimSpace(row[2]), "`"), " ", "_"))
 	}
 
 	slices.Sort(models)
 	slices.Sort(named)
 	if !slices.Equal(models, named) {
-		t.Errorf("docs/forecasts.md has the parameters %v, the agent %v", named, models)
+		t.Errorf("docs/forecasts/forecasts.md has the parameters %v, the agent %v", named, models)
 	}
 	out, err := d.psql(t, "analyst", "shop", "-c", "CREATE PREDICTIVE INSTANCE x AT HORIZON '90 days' WITH (colour = blue)")
 	_, list, ok := strings.Cut(out, "Valid parameters are ")
@@ -172,13 +182,13 @@ func checkParameters(t *testing.T, d *dev) {
 
 	known := strings.Split(strings.TrimRight(strings.TrimSpace(list), "."), ", ")
 	named = nil
-	for _, row := range section(t, "../../docs/instances.md", "## Creating an instance") {
+	for _, row := range section(t, "../../docs/migrations/instances.md", "## Creating an instance") {
 		named = append(named, strings.Split(strings.Trim(row[1], "`"), "`, `")...)
 	}
 	slices.Sort(known)
 	slices.Sort(named)
 	if !slices.Equal(known, named) {
-		t.Errorf("docs/instances.md has the parameters %v, the agent %v", named, known)
+		t.Errorf("docs/migrations/instances.md has the parameters %v, the agent %v", named, known)
 	}
 }
 

@@ -46,19 +46,19 @@ func TestBackupRestoresSnapshotsAndPasswords(t *testing.T) {
 	}
 
 	data := filepath.Join(a.dir, "data")
-	formats, operating := page(t, "../../docs/formats.md"), page(t, "../../docs/operating.md")
+	formats, operating := page(t, "../../docs/reference/formats.md"), page(t, "../../docs/operate/operating.md")
 	kept, err := os.ReadDir(data)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, e := range kept {
 		if name := strings.TrimSuffix(e.Name(), "/"); !strings.Contains(formats, "`"+name) && name != "shadow" {
-			t.Errorf("docs/formats.md does not say what %q is", name)
+			t.Errorf("docs/reference/formats.md does not say what %q is", name)
 		}
 	}
 	words := backup.FindStringSubmatch(operating)
 	if words == nil {
-		t.Fatal("docs/operating.md has no command for a backup")
+		t.Fatal("docs/operate/operating.md has no command for a backup")
 	}
 	shell(t, a.dir, strings.NewReplacer("/etc/foreshadow/", "", "/backups/monday", "backup").Replace(words[1]))
 	primary.Exec(t, "shop", "INSERT INTO orders VALUES (101)")

@@ -50,12 +50,16 @@ func newMemoryCluster(t testing.TB) (admin, agent string, left func() []string) 
 // login creates an account with the roles of the manual, and returns its kubeconfig.
 func login(t testing.TB, p *kubetest.ControlPlane, namespace string) string {
 	t.Helper()
-	manual, err := os.ReadFile("../../docs/instances.md")
+	manual, err := os.ReadFile("../../docs/operate/instance-pods.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	metadata := regexp.MustCompile(`{name: (.*), namespace: (.*)}`)
-	for _, block := range strings.Split(string(manual), "```yaml\n")[1:] {
+	blocks := strings.Split(string(manual), "```yaml\n")[1:]
+	if len(blocks) == 0 {
+		t.Fatal("the manual has no roles")
+	}
+	for _, block := range blocks {
 		block, _, _ = strings.Cut(strings.ReplaceAll(block, "namespace: instances", "namespace: "+namespace), "```")
 		for role := range strings.SplitSeq(block, "---\n") {
 			found := metadata.FindStringSubmatch(role)

@@ -97,7 +97,7 @@ func growth(t *testing.T) [][]float64 {
 	return out
 }
 
-// The sets of real growth, scored as docs/benchmarks.md describes.
+// The sets of real growth, scored as docs/reference/benchmarks.md describes.
 func TestBeatsALine(t *testing.T) {
 	t.Parallel()
 	for _, set := range []string{"forum", "rides"} {

@@ -50,7 +50,7 @@ func lossRatio(changes []float64) float64 {
 const launchWeeks = 4
 
 // The interval widths were chosen so that 10% of outcomes fall beyond each of p10 and p90, across several kinds of
-// series (docs/benchmarks.md).
+// series (docs/reference/benchmarks.md).
 const (
 	lowerWidth = 1.2 // times the standard deviation of the process
 	upperWidth = 0.8

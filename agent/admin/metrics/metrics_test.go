@@ -91,7 +91,7 @@ func TestMetricsMatchGoldenListAndManual(t *testing.T) {
 		table += fmt.Sprintf("| `%s` | %s | %s |\n", m.name, strings.Join(labels, ", "), strings.TrimSuffix(m.help, "."))
 	}
 	hold(t, "testdata/metrics.txt", `(?s)^.*$`, names.String())
-	hold(t, "../../../docs/monitoring.md", `(?s)<!-- metrics -->\n.*?<!-- end -->`, "<!-- metrics -->\n"+table+
+	hold(t, "../../../docs/operate/monitoring.md", `(?s)<!-- metrics -->\n.*?<!-- end -->`, "<!-- metrics -->\n"+table+
 		"\n| older name, still given | name |\n|---|---|\n"+older.String()+"<!-- end -->")
 }
 

@@ -7,12 +7,15 @@
 //   - "measured", if all numbers and briefly blocked calls may vary, and not only times, sizes and identifiers;
 //   - "slow", if TestDocs skips the command with -short.
 //
+// A command whose first line is a comment such as "-- as alice" or "# as alice" runs under that login.
+//
 // If the test binary has the flag -rewrite, that flag replaces the blocks that differ.
 package doctest
 
 import (
 	"cmp"
 	"flag"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -26,7 +29,7 @@ import (
 type Example struct {
 	Page     string // relative to the repository's root
 	Language string
-	Login    string // the word after the language
+	Login    string // from the comment in the first line, which Command omits
 	Command  string
 	Test     string // the test that checks the output; empty if the page shows none
 	Slow     bool
@@ -40,9 +43,25 @@ var (
 	// The groups are the indentation, the language, the words after it, and the contents.
 	fencedBlock = regexp.MustCompile("(?ms)^( *)```(\\w*) *([^\n]*)\n(.*?)^ *```")
 	testName    = regexp.MustCompile(`Test\w+`)
+	loginLine   = regexp.MustCompile(`^(?:--|#) as (\w+)\n`)
 
 	pagesMu sync.Mutex // parallel tests read and rewrite the same pages
 )
+
+// Pages returns the paths of the manual's pages, relative to the repository's root.
+func Pages(t testing.TB) (pages []string) {
+	t.Helper()
+	err := fs.WalkDir(os.DirFS(root(t)), "docs", func(name string, _ fs.DirEntry, err error) error {
+		if strings.HasSuffix(name, ".md") {
+			pages = append(pages, name)
+		}
+		return err
+	})
+	if err != nil || len(pages) == 0 {
+		t.Fatalf("the manual has no pages: %v", err)
+	}
+	return pages
+}
 
 // Examples returns the examples of the README and of the manual, in order.
 func Examples(t testing.TB) []Example {
@@ -50,13 +69,9 @@ func Examples(t testing.TB) []Example {
 	pagesMu.Lock()
 	defer pagesMu.Unlock()
 
-	files, err := filepath.Glob(filepath.Join(root(t), "docs/*.md"))
-	if err != nil || len(files) == 0 {
-		t.Fatalf("the manual has no pages: %v", err)
-	}
 	examples := parse(t, "README.md")
-	for _, file := range files {
-		examples = append(examples, parse(t, "docs/"+filepath.Base(file))...)
+	for _, page := range Pages(t) {
+		examples = append(examples, parse(t, page)...)
 	}
 	return examples
 }
@@ -66,7 +81,15 @@ func parse(t testing.TB, page string) (examples []Example) {
 	for i, block := range fencedBlock.FindAllStringSubmatch(read(t, page), -1) {
 		contents := strings.ReplaceAll("\n"+block[4], "\n"+block[1], "\n")[1:]
 		if block[2] != "output" {
-			examples = append(examples, Example{Page: page, Language: block[2], Login: block[3], Command: contents})
+			if block[3] != "" {
+				t.Fatalf("%s: GitHub hides the label %q; name a login in a comment instead:\n%s", page, block[3], contents)
+			}
+			e := Example{Page: page, Language: block[2], Command: contents}
+			if m := loginLine.FindStringSubmatch(contents); m != nil {
+				e.Login = m[1]
+				e.Command = strings.TrimPrefix(contents, m[0])
+			}
+			examples = append(examples, e)
 			continue
 		}
 		if len(examples) == 0 || examples[len(examples)-1].Test != "" {

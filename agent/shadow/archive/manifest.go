@@ -19,7 +19,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// format is the directory format that this release writes; see docs/formats.md. Later formats are rejected.
+// format is the directory format that this release writes; see docs/reference/formats.md. Later formats are rejected.
 const format = 8
 
 const ManifestName = "manifest.json"

@@ -11,7 +11,8 @@ import (
 )
 
 // platform is a managed service or a cluster manager. Settings are changed in its console or manifest instead of by ALTER
-// SYSTEM. The administrators of a service are members of a role instead of superusers; docs/managed.md has the sources.
+// SYSTEM. The administrators of a service are members of a role instead of superusers;
+// docs/operate/managed.md has the sources.
 type platform struct {
 	Name     string
 	Console  string            // where settings are changed; empty for patronictl
