@@ -3,6 +3,8 @@ site_name: Foreshadow
 docs_dir: docs
 site_dir: dist/site
 theme: readthedocs
+hooks: [scripts/mkdocs_hook.py]
+markdown_extensions: [sane_lists] # keeps the numbers of a list that code blocks interrupt
 nav:
   - README.md
   - Getting started:
