@@ -1,7 +1,7 @@
 name: Foreshadow
 description: Tests a pull request's migrations and queries on a predictive instance, or creates or drops the pull request's copy.
 
-# The program foreshadow must be in PATH, and the PG* variables must name the agent and the login.
+# The PG* variables must name the agent and the login. Without the input release, foreshadow must be in PATH.
 inputs:
   operation:
     description: One of test, copy (which also resets an existing copy) and drop.
@@ -20,6 +20,10 @@ inputs:
   artifact:
     description: Name of the artifact with the reports. With an empty name, nothing is uploaded.
     default: foreshadow-${{ github.job }}
+  release:
+    description: URL of a release from which to install the client. It ends as in /releases/download/v1.2.3.
+  checksum:
+    description: SHA-256 checksum of the client's archive in that release. The default is read from its SHA256SUMS.
 
 outputs:
   junit-file:
@@ -35,6 +39,13 @@ outputs:
 runs:
   using: composite
   steps:
+    - if: inputs.release
+      shell: sh
+      env:
+        INPUT_RELEASE: ${{ inputs.release }}
+        INPUT_CHECKSUM: ${{ inputs.checksum }}
+      run: sh "$GITHUB_ACTION_PATH/install.sh"
+
     - id: run
       shell: sh
       env: # an expression within the script would become shell code
