@@ -3,7 +3,7 @@ SHELL := /bin/bash
 GO ?= go
 BIN := bin/foreshadow
 # Each suite is also a target: `make race` is `make suite NAME=race`.
-SUITES := $(filter-out test quick,$(shell scripts/suite 2>/dev/null | cut -d' ' -f1))
+SUITES := $(filter-out test quick,$(shell scripts/suite 2>/dev/null | awk '/^ /{print $$1}'))
 
 .PHONY: help setup build install demo test quick suite ci lint fmt golden bench dist picture $(SUITES)
 

@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -65,6 +66,42 @@ func TestHouseEveryTestBelongsToASuite(t *testing.T) {
 	for _, name := range coreTests {
 		if files := filesByTest[name]; len(files) > 1 {
 			t.Errorf("%s is in %v, want a unique name for a member of the suite core", name, files)
+		}
+	}
+}
+
+func TestHouseSuiteGroupsMatchWorkflows(t *testing.T) {
+	t.Parallel()
+	tree := os.DirFS("..")
+	namesIn := func(file, listPattern string) []string {
+		list := regexp.MustCompile(listPattern).FindStringSubmatch(readText(t, tree, file))
+		if list == nil {
+			t.Fatalf("%s has no match of %s", file, listPattern)
+		}
+		names := regexp.MustCompile(`[a-z-]+`).FindAllString(list[1], -1)
+		slices.Sort(names)
+		return slices.DeleteFunc(names, func(name string) bool { return name == "lint" }) // a stage, but not a suite
+	}
+
+	groups := map[string][]string{}
+	for _, section := range strings.Split(readText(t, tree, "scripts/suite"), "\n## ")[1:] {
+		title := regexp.MustCompile(`^[\w ]*\w`).FindString(section)
+		for _, m := range regexp.MustCompile(`(?m)^([a-z-]+)\) ## `).FindAllStringSubmatch(section, -1) {
+			groups[title] = append(groups[title], m[1])
+		}
+		slices.Sort(groups[title])
+	}
+
+	for _, c := range []struct{ group, file, listPattern string }{
+		{"Pull request", ".ci/run", `set -- (.*)`},
+		{"Pull request", ".github/workflows/ci.yaml", `name: \[(.*)\]`},
+		{"Pull request", ".github/CONTRIBUTING.md", `\| Pull request \|(.*)`},
+		{"Nightly", ".github/workflows/nightly.yml", `name: \[([^]]*)\]`},
+		{"Nightly", ".github/CONTRIBUTING.md", `\| Nightly \|(.*)`},
+		{"Manual", ".github/CONTRIBUTING.md", `\| Manual \|(.*)`},
+	} {
+		if got, want := namesIn(c.file, c.listPattern), groups[c.group]; !slices.Equal(got, want) {
+			t.Errorf("%s: suites of the group %q = %v, want %v as in scripts/suite", c.file, c.group, got, want)
 		}
 	}
 }
