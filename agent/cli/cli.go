@@ -53,7 +53,7 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 
 	parser, err := kong.New(&c, append(config.Spellings(), kong.Name("foreshadow"), kong.Description(about), buildOption(),
 		kong.DefaultEnvars("FORESHADOW"), kong.Writers(out, errOut), kong.Exit(func(code int) { exit = code }),
-		kong.UsageOnError(), kong.ConfigureHelp(kong.HelpOptions{Compact: true}))...)
+		kong.UsageOnError(), kong.ConfigureHelp(kong.HelpOptions{Compact: true}), kong.PostBuild(groupCommands))...)
 	if err == nil {
 		err = addSettingsFile(parser, args)
 	}
