@@ -112,6 +112,7 @@ func expireAll(p *primary) {
 	}
 }
 
+//suite:core
 func TestTablesReachProjectedRowsWithValidConstraints(t *testing.T) {
 	t.Parallel()
 	p := newPrimary(t, shopSQL(t))

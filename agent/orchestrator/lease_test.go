@@ -10,6 +10,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
+//suite:core
 func TestCopyIsIndependentAndSurvivesACrash(t *testing.T) {
 	t.Parallel()
 	p := small(t)

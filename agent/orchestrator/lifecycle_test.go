@@ -36,6 +36,7 @@ func small(t testing.TB) *primary {
 	return p
 }
 
+//suite:core
 func TestPlanIsCanonical(t *testing.T) {
 	t.Parallel()
 	p := small(t)
@@ -79,6 +80,7 @@ func TestPlanIsCanonical(t *testing.T) {
 	}
 }
 
+//suite:core
 func TestBadRequestsAreRefused(t *testing.T) {
 	t.Parallel()
 	p := small(t)

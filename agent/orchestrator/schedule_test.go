@@ -10,6 +10,7 @@ import (
 	"foreshadow/agent/orchestrator/registry"
 )
 
+//suite:core
 func TestRebuildsWaitForQuietAndBackOff(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -77,6 +77,7 @@ func TestExtensionsNeitherRevealNorDuplicateRows(t *testing.T) {
 	}
 }
 
+//suite:core
 func TestInstanceRevealsNoRowsHiddenByRowSecurity(t *testing.T) {
 	t.Parallel()
 	p := newPrimary(t, securedSQL)

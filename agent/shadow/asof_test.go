@@ -33,6 +33,7 @@ func describeAsOf(t *testing.T, d *DB, oid uint32, at history.AsOf) string {
 		strings.ReplaceAll(ask(t, d, "FROM ("+sql+") ORDER BY ALL"), "\n", " ")
 }
 
+//suite:core
 func TestAsOfShowsFormerNameColumnsAndRows(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

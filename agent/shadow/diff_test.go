@@ -11,6 +11,7 @@ import (
 	"foreshadow/sql/types"
 )
 
+//suite:core
 func TestDiffShowsInsertsUpdatesAndDeletes(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())

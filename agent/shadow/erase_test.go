@@ -318,6 +318,7 @@ func TestEraseWaitsForOpenStatement(t *testing.T) {
 	}
 }
 
+//suite:core
 func TestEraseRemovesLastRowsOfUncapturedTable(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

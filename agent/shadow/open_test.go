@@ -8,6 +8,7 @@ import (
 	"foreshadow/sql/history"
 )
 
+//suite:core
 func TestOpenTransactionIsInvisible(t *testing.T) {
 	t.Parallel()
 	wider := items()

@@ -32,6 +32,7 @@ func renewal(t *testing.T, d *DB, rel *change.Relation, logged bool, lsn history
 	return r.Commit(t.Context(), table.Filter{LSN: lsn, Xmin: uint32(lsn) + 1, Xmax: uint32(lsn) + 1}, stamp(lsn))
 }
 
+//suite:core
 func TestRenewalStoresDifferencesAndKeepsHistory(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -494,6 +494,7 @@ func TestSegmentsOfAnotherShadowAreRefused(t *testing.T) {
 	}
 }
 
+//suite:core
 func TestShadowWithoutSegmentsBeginsWithCheckpoint(t *testing.T) {
 	t.Parallel()
 	dir := filled(t)

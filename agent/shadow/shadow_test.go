@@ -158,6 +158,7 @@ func items() *change.Relation {
 		}}
 }
 
+//suite:core
 func TestChangesAreReadableAtEveryPosition(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -232,6 +233,8 @@ func TestLoadByHourOfWeekWeighsHoursEqually(t *testing.T) {
 }
 
 // An error in a condition would reveal their values.
+//
+//suite:core
 func TestConditionsCannotSeeHiddenChanges(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
@@ -286,6 +289,7 @@ func TestChangesApplyToTableWithoutKey(t *testing.T) {
 	shows(t, d, history.Ref{OID: 10, AsOf: history.AsOf{LSN: 30}}, "1|x|~", "1|x|~", "1|x|~", "5|y|1")
 }
 
+//suite:core
 func TestRowsSurviveColumnChanges(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
@@ -321,6 +325,7 @@ func TestRowsSurviveColumnChanges(t *testing.T) {
 	shows(t, d, history.Ref{OID: 10, AsOf: history.AsOf{LSN: 40}}, "2|2|7.50", "3|3|1.25", "4|4|NaN")
 }
 
+//suite:core
 func TestTransactionInPartsIsStoredWholeAndOnce(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())

@@ -61,6 +61,7 @@ func assess(t testing.TB, sql string, c *risk.Catalog, o *risk.Outlook, day int)
 	return risk.Assess(steps, c, o, day)
 }
 
+//suite:core
 func TestDroppingASearchedIndexIsNotSafe(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -85,6 +86,7 @@ func TestDroppingASearchedIndexIsNotSafe(t *testing.T) {
 	}
 }
 
+//suite:core
 func TestVerdictChangesAsTheTableGrows(t *testing.T) {
 	t.Parallel()
 	c, o := shop(100_000)
@@ -105,6 +107,7 @@ func TestVerdictChangesAsTheTableGrows(t *testing.T) {
 	}
 }
 
+//suite:core
 func TestVerdictDependsOnConflictingLoad(t *testing.T) {
 	t.Parallel()
 	c, o := shop(50_000_000)
@@ -137,6 +140,7 @@ func TestVerdictDependsOnConflictingLoad(t *testing.T) {
 	}
 }
 
+//suite:core
 func TestStatementsThatAChangeBreaksAreReported(t *testing.T) {
 	t.Parallel()
 	c, o := shop(1000)
@@ -212,6 +216,7 @@ func TestUnratedIndexMethodsHaveUnknownDuration(t *testing.T) {
 	}
 }
 
+//suite:core
 func TestNewlyRequiredColumnBreaksInsertsThatOmitIt(t *testing.T) {
 	t.Parallel()
 	c, o := shop(1000)
@@ -252,6 +257,8 @@ func TestRenameSuggestsAViewWithTheSamePrivileges(t *testing.T) {
 }
 
 // Such a script would fail like the statement, or make clients fill the wrong columns.
+//
+//suite:core
 func TestUnusableSaferScriptsAreOmitted(t *testing.T) {
 	t.Parallel()
 	c, o := shop(1000)
@@ -285,6 +292,7 @@ func TestUnusableSaferScriptsAreOmitted(t *testing.T) {
 	}
 }
 
+//suite:core
 func TestLocksAreHeldToCommit(t *testing.T) {
 	t.Parallel()
 	c, o := shop(20_000_000)
@@ -307,6 +315,7 @@ func TestLocksAreHeldToCommit(t *testing.T) {
 	}
 }
 
+//suite:core
 func TestLockWaitsAndDiskSpaceAffectTheVerdict(t *testing.T) {
 	t.Parallel()
 	c, o := shop(10_000)

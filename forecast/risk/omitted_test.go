@@ -2,6 +2,7 @@ package risk
 
 import "testing"
 
+//suite:core
 func TestOmittedStepMakesTheVerdictUnknown(t *testing.T) {
 	t.Parallel()
 	const mark = "-- THIS OPERATION CANNOT BE WRITTEN AS SQL\n"

@@ -8,6 +8,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
+//suite:core
 func TestTablesAreFoundInDynamicSQL(t *testing.T) {
 	t.Parallel()
 	for _, constant := range []string{`'UPDATE t SET a = ''x'''`, `E'UPDATE t SET a = 1'`, `$$UPDATE t SET a = 1$$`,
