@@ -3,17 +3,22 @@ package e2e
 import (
 	"cmp"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
 
+var annotation = regexp.MustCompile(`^::(error|warning) (file=[^,]+,line=\d+,)?title=(fail|unknown)`)
+
 func checkGitHubAction(t *testing.T, r ciRunner) {
 	t.Helper()
 	r.checkVerdicts(t, func(arguments, command, queries string) ciResult {
 		result, _ := r.runAction(t, map[string]string{"arguments": arguments, "command": command, "queries": queries})
-		if got := workflowCommands(t, result.log); len(got) > 0 {
-			t.Errorf("workflow commands = %q, want none", got)
+		got := workflowCommands(t, result.log)
+		hasFinding := result.status != 0 && result.junit != ""
+		if hasFinding && (len(got) != 1 || !annotation.MatchString(got[0])) || !hasFinding && got != nil {
+			t.Errorf("workflow commands = %q, want only the annotation of a finding", got)
 		}
 		return result
 	})

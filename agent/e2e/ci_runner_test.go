@@ -55,7 +55,8 @@ func (r ciRunner) checkVerdicts(t *testing.T, runJob func(arguments, command, qu
 	page := readOptional(t, "../../docs/migrations/ci.md")
 	arguments := strings.Join(regexp.MustCompile(`(?m)^ {12}--.*\n`).FindAllString(page, -1), "")
 	_, shown, _ := strings.Cut(page, "\n> **fail**")
-	shown, _, _ = strings.Cut(strings.ReplaceAll(shown, "\n>", ""), "\n")
+	shown, _, _ = strings.Cut(shown, "\n\n")
+	shown = strings.NewReplacer("\n> ", "\n", "\n>", "\n").Replace(shown)
 
 	for _, c := range []struct {
 		migration, arguments, command, queries string
@@ -67,7 +68,7 @@ func (r ciRunner) checkVerdicts(t *testing.T, runJob func(arguments, command, qu
 		{migration: markupMigration, arguments: arguments, status: 1,
 			summary: `.sql:2: syntax error at or near "'\$(echo a) \<b\> ::error::b status=0`},
 		{queries: strings.Repeat("-- beyond the usual limit of a statement\n", 60_000) + "SELECT 1 FROM orders WHERE note = $1", status: 1,
-			summary: "\n**fail**: `SELECT $2 FROM orders WHERE note = $1`\n\n- it is rejected: column \"note\" does not exist"},
+			summary: ".sql:60001`: `SELECT $2 FROM orders WHERE note = $1`\n\n- **Cause:** it is rejected: column \"note\" does not exist"},
 		{command: `test -n "$DATABASE_URL"; printf ::error::a`, status: 2, summary: "never connected"},
 	} {
 		r.write(t, "0002_next.up.sql", c.migration)
