@@ -51,7 +51,7 @@ type Control interface {
 	// TakeFiles ends another server like Remove, but moves its files to this one. CopyFrom then has the same result as
 	// without them, and writes only the blocks that differ.
 	TakeFiles(ctx context.Context, used string) error
-	// PrepareCopy does most of the work of a later CopyFrom. The server cannot be started in between.
+	// PrepareCopy does most of the work of a later CopyFrom, after TakeFiles. The server cannot be started in between.
 	PrepareCopy(ctx context.Context, original string) error
 	// Sync flushes the server's files to disk.
 	Sync(ctx context.Context) error

@@ -16,18 +16,23 @@ import (
 )
 
 func (s *server) CopyFrom(ctx context.Context, original string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	return s.copy(ctx, original, (*server).backup)
 }
 
 func (s *server) PrepareCopy(ctx context.Context, original string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.copied == nil { // in a pod, a canceled call can arrive after Remove
+		return fmt.Errorf("prepare %q: %w", s.dir(), fs.ErrNotExist)
+	}
 	return s.copy(ctx, original, (*server).copyWithoutBackup)
 }
 
-// copy creates or updates the server's files. If the original is running, copyOnline copies it.
+// copy creates or updates the server's files. If the original is running, copyOnline copies it. The caller holds s.mu.
 func (s *server) copy(ctx context.Context, name string,
 	copyOnline func(*server, context.Context, *postgres.Server, *postgres.Copy) error) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	isUnusedCopy := s.copied != nil && s.started.Load() == nil
 	if _, err := os.Stat(s.dir()); err == nil && !isUnusedCopy {
 		return fmt.Errorf("copy to %q: %w", s.dir(), fs.ErrExist)

@@ -3,6 +3,7 @@ package local_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"hash/crc32"
@@ -66,6 +67,9 @@ func TestReusedCopyEqualsFreshCopy(t *testing.T) {
 	tested, spare, fresh := original.Sibling("tested"), original.Sibling("spare"), original.Sibling("fresh")
 	t.Cleanup(func() { must(t, tested.Remove(context.Background())) })
 	must(t, tested.CopyFrom(ctx, original.ID))
+	if err := spare.PrepareCopy(ctx, original.ID); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("preparing a server without files gives %v, want %v", err, fs.ErrNotExist)
+	}
 
 	for round := range *copyRounds {
 		must(t, tested.Start(ctx))
