@@ -189,6 +189,6 @@ func TestProcessIsKilledInALinkedDirectory(t *testing.T) {
 
 	KillProcessesIn(link)
 	if err := orphan.Wait(); err == nil {
-		t.Error("the process ended by itself, want it killed")
+		t.Error("the process exited normally, want it killed")
 	}
 }

@@ -65,8 +65,8 @@ func (d Difference) HidesValues() bool { return d.Column != "" && d.Kind != Brok
 func (d Difference) Remedy() string { return remedies[d.Kind] }
 
 var remedies = map[Kind]string{
-	OutdatedSchema: "Run ALTER PREDICTIVE INSTANCE ... REFRESH. An instance with follow = on takes over a change of the " +
-		"schema by itself, which --wait awaits, but not a backfill.",
+	OutdatedSchema: "Run ALTER PREDICTIVE INSTANCE ... REFRESH. An instance with follow = on adopts a change of the " +
+		"schema automatically, which --wait awaits, but not a backfill.",
 	Sample:        "Use an instance with fidelity = full.",
 	Excluded:      "Check this on a restored backup, or mask the data instead of excluding it.",
 	Masked:        "Check the real values with a query, or use an instance without this mask.",
