@@ -24,7 +24,7 @@ func compositionRules(ctx context.Context, db *dataset.Session, sh *dataset.Sche
 	if err != nil {
 		return &group{table: t}, err
 	}
-	numbers := dataset.Filter(texts, func(x *text) bool { return x.column.IsInteger() && slices.Min(x.values) != slices.Max(x.values) })
+	numbers := dataset.Filter(texts, func(x *text) bool { return x.column.IsInteger() && countDistinct(x.values) > 1 })
 	texts = dataset.Filter(texts, func(x *text) bool { return !x.column.IsInteger() && isDistinctive(x.values) })
 
 	mayWrite := func(x *text) bool {
@@ -64,6 +64,7 @@ func compositionRules(ctx context.Context, db *dataset.Session, sh *dataset.Sche
 			used = append(used, p.text)
 		}
 	}
+
 	g := joinParents(t, used)
 	g.rules = rules
 	return g, nil
@@ -77,7 +78,11 @@ func mayBeComposed(t *dataset.Table, x *text) bool {
 func isDistinctive(values []string) bool {
 	values = dataset.Filter(values, func(v string) bool { return v != "" })
 	isLong := totalLength(values) >= minPartLength*len(values)
-	return len(values) >= inspect.MinRows && isLong && len(slices.Compact(slices.Sorted(slices.Values(values)))) >= minDistinctParts
+	return len(values) >= inspect.MinRows && isLong && countDistinct(values) >= minDistinctParts
+}
+
+func countDistinct(values []string) int {
+	return len(slices.Compact(slices.Sorted(slices.Values(values))))
 }
 
 // part is a text as another one contains it.
