@@ -55,7 +55,7 @@ func TestReleaseReportsVerdictLockAndRewrite(t *testing.T) {
 		rewritten                                 int64 // at least
 	}{
 		{"blocks", load, "ALTER TABLE orders ALTER total TYPE bigint; SELECT pg_sleep(1.5)", rehearsal.Fail,
-			"ALTER TABLE orders ALTER total TYPE bigint blocked ", "ACCESS EXCLUSIVE on public.orders", 1 << 20},
+			"ALTER TABLE orders ALTER total TYPE bigint blocks reads and writes, ", "ACCESS EXCLUSIVE on public.orders", 1 << 20},
 		{"passes", load, "ANALYZE orders; CREATE INDEX CONCURRENTLY ON orders (state)", rehearsal.Pass, "",
 			"SHARE UPDATE EXCLUSIVE on public.orders", 0},
 		{"fails", "", "ALTER TABLE customers ADD x int; ALTER TABLE customers ADD x int", rehearsal.Fail,
@@ -83,6 +83,9 @@ func TestReleaseReportsVerdictLockAndRewrite(t *testing.T) {
 			if s := p.Steps[0]; p.Verdict != c.verdict || !strings.Contains(p.Reason, c.reason) || s.Lock != c.lock ||
 				s.Rewritten < c.rewritten || s.Held <= 0 || s.WAL == 0 {
 				t.Errorf("got %s (%s) with step %+v, want %+v", p.Verdict, p.Reason, s, c)
+			}
+			if c.name == "blocks" && !strings.Contains(p.Reason, "(blocked calls: ") {
+				t.Errorf("reason = %q, want the number of blocked calls", p.Reason)
 			}
 
 			for _, s := range p.Steps {
