@@ -13,6 +13,15 @@ import (
 	"foreshadow/agent/orchestrator/difference"
 )
 
+func loadFixture(t *testing.T, name string) seedtest.Source {
+	t.Helper()
+	sql, err := os.ReadFile("testdata/" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return seedtest.NewSource(t, string(sql))
+}
+
 // bookkeeping holds in testdata/bookkeeping.sql, and must hold at the horizon.
 var bookkeeping = map[string]string{
 	"the parent's counter is ahead": "SELECT bool_and(number < next_issue) FROM issues JOIN projects p ON p.id = project_id",
@@ -49,11 +58,7 @@ var relations = map[string]string{
 
 func TestRelationsFoundByValueAreRepairedOrReported(t *testing.T) {
 	t.Parallel()
-	sql, err := os.ReadFile("testdata/relations.sql")
-	if err != nil {
-		t.Fatal(err)
-	}
-	source := seedtest.NewSource(t, string(sql))
+	source := loadFixture(t, "relations.sql")
 	source.Expect(t, source.Database, relations)
 
 	now := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
@@ -87,13 +92,28 @@ func TestRelationsFoundByValueAreRepairedOrReported(t *testing.T) {
 	}
 }
 
+func TestRepairCopiesNoValueThatAFunctionCouldReveal(t *testing.T) {
+	t.Parallel()
+	source := loadFixture(t, "relations.sql")
+	source.Exec(t, source.Database, `CREATE FUNCTION recipients() RETURNS SETOF text LANGUAGE sql SECURITY DEFINER
+		AS 'SELECT recipient FROM public.notices'`)
+
+	now := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
+	report := source.Build(t.Context(), t, "later", seed.Options{Projection: dataset.Projection{From: now, To: now.AddDate(0, 0, 90),
+		Targets: map[string]int64{"public.people": 368, "public.notices": 1100}}})
+	source.Expect(t, "later", map[string]string{
+		"no new login was copied": "SELECT NOT EXISTS (SELECT FROM notices JOIN people p ON login = recipient WHERE p.id > 300)",
+	})
+
+	isRecipient := func(d difference.Difference) bool { return d.Column == "recipient" }
+	if broken := report.Differences.Of(difference.BrokenRule); !slices.ContainsFunc(broken, isRecipient) {
+		t.Errorf("broken rules = %v, want that of recipient among them", broken)
+	}
+}
+
 func TestBookkeepingStaysTrueOrIsReported(t *testing.T) {
 	t.Parallel()
-	sql, err := os.ReadFile("testdata/bookkeeping.sql")
-	if err != nil {
-		t.Fatal(err)
-	}
-	source := seedtest.NewSource(t, string(sql))
+	source := loadFixture(t, "bookkeeping.sql")
 	source.Expect(t, source.Database, bookkeeping)
 
 	now := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
