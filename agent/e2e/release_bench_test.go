@@ -8,11 +8,14 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
+
+	"foreshadow/agent/postgres/pgtest"
 )
 
 var (
-	testedRows    = flag.String("tested-rows", "1500000", "numbers of source rows for BenchmarkSecondTest")
-	testedProgram = flag.String("tested-program", "foreshadow", "the agent's program in BenchmarkSecondTest")
+	testedRows     = flag.String("tested-rows", "1500000", "numbers of source rows for BenchmarkSecondTest")
+	earlierProgram = flag.String("earlier-program", "", "an earlier release that BenchmarkSecondTest compares with")
 )
 
 const catalogChangeTest = `TEST RELEASE 'ALTER TABLE tickets ADD note text' ON future WITH (only_statements = on,
@@ -25,15 +28,35 @@ func BenchmarkSecondTest(b *testing.B) {
 	for _, rows := range sizes(b, *testedRows) {
 		b.Run(strconv.Itoa(rows), func(b *testing.B) {
 			for b.Loop() {
-				measureSecondTest(b, rows)
+				compareSecondTests(b, rows)
 			}
 		})
 	}
 }
 
-func measureSecondTest(b *testing.B, rows int) {
+func compareSecondTests(b *testing.B, rows int) {
 	pg := startHelpdesk(b, rows)
-	d := startDevOf(b, *testedProgram, "", "--source", pg.DSN("postgres", "shop"))
+	current := measureRepeatedTests(b, pg, "foreshadow")
+	b.ReportMetric(current.first.Seconds(), "s-first")
+	b.ReportMetric(current.later.Seconds(), "s-second")
+	b.ReportMetric(current.writtenBytes/(1<<20), "MB-written")
+	b.ReportMetric(current.writtenBytes/current.instanceBytes, "x-instance-written")
+
+	if *earlierProgram != "" {
+		earlier := measureRepeatedTests(b, pg, *earlierProgram)
+		b.ReportMetric(current.later.Seconds()/earlier.later.Seconds(), "x-earlier")
+	}
+}
+
+// testCosts describes the tests of one instance.
+type testCosts struct {
+	first, later  time.Duration
+	writtenBytes  float64 // by each later test
+	instanceBytes float64
+}
+
+func measureRepeatedTests(b *testing.B, pg *pgtest.Server, program string) (costs testCosts) {
+	d := startDevOf(b, program, "", "--source", pg.DSN("postgres", "shop"))
 	defer d.stop(b)
 	alice := connectTo(b, d.url(b, "alice", "shop"))
 	defer alice.Close(b.Context())
@@ -43,21 +66,20 @@ func measureSecondTest(b *testing.B, rows int) {
 	d.approve(b, "alice", request)
 	d.approve(b, "bob", request)
 	readings := watchBuild(b, alice, filepath.Join(d.dir, "agent", "instances", "data", "future"))
-	size := readings[len(readings)-1].bytes
+	costs.instanceBytes = readings[len(readings)-1].bytes
 
 	test := func() {
 		if report := d.value(b, "alice", "shop", catalogChangeTest); !strings.Contains(report, ": pass: ") {
 			b.Fatalf("report = %s, want a pass", report)
 		}
 	}
-	b.ReportMetric(medianOf(1, test).Seconds(), "s-first")
+	costs.first = medianOf(1, test)
 
 	const repetitions = 5
 	before := writtenBytes(d.cmd.Process.Pid)
-	b.ReportMetric(medianOf(repetitions, test).Seconds(), "s-second")
-	written := (writtenBytes(d.cmd.Process.Pid) - before) / repetitions
-	b.ReportMetric(written/(1<<20), "MB-written")
-	b.ReportMetric(written/size, "x-instance-written")
+	costs.later = medianOf(repetitions, test)
+	costs.writtenBytes = (writtenBytes(d.cmd.Process.Pid) - before) / repetitions
+	return costs
 }
 
 // writtenBytes returns what a process and its descendants have written, including those that have exited.
