@@ -6,14 +6,16 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/alecthomas/kong"
 
 	"foreshadow/agent"
 	"foreshadow/agent/cli/help"
@@ -21,9 +23,7 @@ import (
 	"foreshadow/agent/config"
 	"foreshadow/agent/database"
 	"foreshadow/agent/postgres/conninfo"
-	"foreshadow/agent/shadow/ingest"
 	"foreshadow/cluster/durable"
-	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
 	"foreshadow/pgwire/auth"
 )
@@ -32,7 +32,9 @@ import (
 const devPolicyInterval = 10 * time.Second
 
 type devCommand struct {
-	Source   string     `help:"Primary to run beside. By default a temporary one is started." placeholder:"DSN"`
+	Dump     string     `help:"Dump to restore into the temporary primary, or connection string of a server to dump." placeholder:"FILE|DSN" xor:"primary"`
+	Source   string     `help:"Primary to run beside. By default a temporary one is started." placeholder:"DSN" xor:"primary"`
+	Instance string     `help:"Predictive instance to build under both approvers' logins. With --dump, the default is trial." placeholder:"NAME"`
 	DataDir  string     `help:"Directory for all data. By default a temporary one is used and removed on exit." placeholder:"DIR"`
 	Listen   string     `help:"Address for clients." default:"127.0.0.1:6543" placeholder:"HOST:PORT"`
 	Database string     `help:"Database name on the temporary primary." default:"shop"`
@@ -44,9 +46,26 @@ type devCommand struct {
 
 func (devCommand) Help() string { return help.Text("dev") }
 
+// AfterApply is called by kong after parsing. It sets the defaults that depend on other flags.
+func (c *devCommand) AfterApply(parsed *kong.Context) error {
+	if c.Dump != "" {
+		c.Instance = cmp.Or(c.Instance, "trial")
+	}
+	isLogLevel := func(element *kong.Path) bool { return element.Flag != nil && element.Flag.Name == "log-level" }
+	if c.Instance != "" && !slices.ContainsFunc(parsed.Path, isLogLevel) && os.Getenv("FORESHADOW_LOG_LEVEL") == "" {
+		c.Log.Level = "warn"
+	}
+	return nil
+}
+
 // Run runs an agent until it is interrupted.
 func (c devCommand) Run(ctx context.Context, t terminal.Streams, version Version) (err error) {
 	log := logger(c.Log, t.Err)
+	if c.Dump != "" { // a busy port should not be reported only after a long restore
+		if _, err := freeAddress(c.Listen); err != nil {
+			return fmt.Errorf("%w; give another address with --listen", err)
+		}
+	}
 	dir, remove, err := c.directory()
 	if err != nil {
 		return err
@@ -55,7 +74,10 @@ func (c devCommand) Run(ctx context.Context, t terminal.Streams, version Version
 
 	source := c.Source
 	if source == "" {
-		p, err := startPrimary(ctx, dir, c.Database, c.Init, t.Out, log)
+		p, err := c.startPrimary(ctx, dir, t.Out, log)
+		if err != nil && ctx.Err() != nil {
+			return errors.New("interrupted before the temporary primary was ready")
+		}
 		if err != nil {
 			return err
 		}
@@ -95,7 +117,7 @@ func (c devCommand) Run(ctx context.Context, t terminal.Streams, version Version
 	if err != nil {
 		return err
 	}
-	err = serveDev(ctx, t, a, passwords, filepath.Join(dir, "pgpass"), log)
+	err = c.serve(ctx, t, a, passwords, dir, log)
 	if c.Source == "" { // successors normally outlive the agent, but not a temporary primary
 		return errors.Join(err, a.RemoveSuccessors(context.WithoutCancel(ctx)))
 	}
@@ -112,9 +134,10 @@ func (c devCommand) Run(ctx context.Context, t terminal.Streams, version Version
 	return err
 }
 
-// serveDev writes the password file, prints the connection details, runs the agent and shows its progress.
-func serveDev(ctx context.Context, t terminal.Streams, a *agent.Agent, passwords map[string]string, pgpass string,
-	log *slog.Logger) error {
+// serve writes the password file, prints the connection details, runs the agent, and builds the first instance.
+func (c devCommand) serve(ctx context.Context, t terminal.Streams, a *agent.Agent, passwords map[string]string,
+	dir string, log *slog.Logger) error {
+	pgpass := filepath.Join(dir, "pgpass")
 	host, port, err := net.SplitHostPort(a.Addr())
 	if err != nil {
 		return errors.Join(err, a.Close())
@@ -136,7 +159,18 @@ func serveDev(ctx context.Context, t terminal.Streams, a *agent.Agent, passwords
 
 	var showing sync.WaitGroup
 	running, stop := context.WithCancel(ctx)
-	showing.Go(func() { showProgress(running, a, t.Out) })
+	showing.Go(func() {
+		if !awaitReady(running, a, t.Out) || c.Instance == "" {
+			return
+		}
+		address := fmt.Sprintf("host=%s port=%s dbname=%s sslmode=require", reachable(host), port,
+			conninfo.Quote(a.Database()))
+		first := trial{instance: c.Instance, address: address, dir: dir, passwords: passwords,
+			lacksTraffic: c.Dump != "", out: t.Out}
+		if err := first.run(running); running.Err() == nil { // the agent is useful without the instance
+			terminal.PrintError(err, t.Err)
+		}
+	})
 	err = a.Run(ctx)
 	stop()
 	showing.Wait()
@@ -177,7 +211,7 @@ func (c devCommand) settings(source, dir string) (*config.Settings, error) {
 			return nil, err
 		}
 	}
-	if s.Successor.Listen, err = freeAddress(); err != nil {
+	if s.Successor.Listen, err = freeAddress("127.0.0.1:0"); err != nil {
 		return nil, err
 	}
 	s.Forecast.SampleInterval, s.Forecast.Interval = 5*time.Second, time.Minute
@@ -202,9 +236,9 @@ func ownSlot(dir, usual string) (string, error) {
 	return usual + "_dev_" + strings.ToLower(rand.Text()[:8]), nil
 }
 
-// freeAddress finds a free address for a successor, which binds it only after it is built.
-func freeAddress() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+// freeAddress checks an address that is bound only later, as by a successor. For port 0, it chooses a free port.
+func freeAddress(address string) (string, error) {
+	l, err := net.Listen("tcp", address)
 	if err != nil {
 		return "", err
 	}
@@ -227,33 +261,6 @@ func readingRole(ctx context.Context, source string) (string, error) {
 
 // newPassword returns a password with 130 random bits.
 func newPassword() string { return rand.Text() }
-
-// showProgress prints the progress of the initial copy, and then a line "ready".
-func showProgress(ctx context.Context, a *agent.Agent, out io.Writer) {
-	shown := map[string]string{}
-	for range pace.Every(ctx, 200*time.Millisecond) {
-		for _, o := range a.Copies() {
-			if line := copyLine(o); shown[o.Object] != line {
-				shown[o.Object] = line
-				fmt.Fprintln(out, line)
-			}
-		}
-		select {
-		case <-a.Ready():
-			fmt.Fprintln(out, "ready")
-			return
-		default:
-		}
-	}
-}
-
-func copyLine(o ingest.Operation) string {
-	line := fmt.Sprintf("copy %-24s %10d", o.Object, o.Done)
-	if o.Total <= 0 {
-		return line + " " + o.Unit
-	}
-	return line + fmt.Sprintf(" of about %d %s (%d %%)", o.Total, o.Unit, min(100, 100*o.Done/o.Total))
-}
 
 // devUsers creates the three logins, and returns them with their passwords. It reuses the passwords of an earlier run.
 func devUsers(dir, role string) (users []config.User, passwords map[string]string, err error) {

@@ -15,6 +15,7 @@ import (
 
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/cluster/durable"
 	deployed "foreshadow/deploy/sql"
 	"foreshadow/sql/quote"
 )
@@ -25,39 +26,82 @@ type primary struct {
 	database string
 }
 
-// startPrimary creates or reopens a primary under dir. It runs the SQL files only in a new one.
-func startPrimary(ctx context.Context, dir, database string, files []string, out io.Writer, log *slog.Logger) (*primary, error) {
+// incompleteFile exists in a primary's data directory until its database is filled.
+const incompleteFile = "incomplete"
+
+// startPrimary reopens the primary under dir, or creates one and fills it from the dump and the SQL files.
+func (c devCommand) startPrimary(ctx context.Context, dir string, out io.Writer, log *slog.Logger) (*primary, error) {
 	// Loads refuse to run on a server that could be the primary, so its family must differ from that of instances.
 	options := postgres.Options{Dir: filepath.Join(dir, "primary"), Family: "primary", Log: log, Settings: map[string]string{
 		"wal_level": "logical", "max_wal_senders": "10", "max_replication_slots": "10", "shared_preload_libraries": "pg_stat_statements",
 		"max_connections": "100", "shared_buffers": "256MB", "max_wal_size": "2GB",
 		"log_min_messages": "fatal",
 	}}
-	_, err := os.Stat(filepath.Join(options.Dir, "PG_VERSION"))
-	isNew := err != nil
-	var server *postgres.Server
-	if isNew {
-		server, err = postgres.Create(ctx, options)
-	} else {
-		server, err = postgres.Open(options)
+	if c.Dump != "" { // avoids a warning that concerns only a real primary
+		options.Settings["max_slot_wal_keep_size"] = "20GB"
 	}
+
+	if _, err := os.Stat(filepath.Join(options.Dir, incompleteFile)); err == nil { // an earlier run was killed
+		if err := os.RemoveAll(options.Dir); err != nil {
+			return nil, err
+		}
+	}
+	if _, err := os.Stat(filepath.Join(options.Dir, "PG_VERSION")); err != nil {
+		return c.createPrimary(ctx, options, out)
+	}
+
+	server, err := postgres.Open(options)
 	if err != nil {
 		return nil, err
 	}
-	if err := server.Start(ctx); err != nil {
+	if c.Dump != "" {
+		fmt.Fprintf(out, "%s has a database already, so the dump is not read; for a new dump, give another --data-dir\n", dir)
+	}
+	p := &primary{server: server, database: c.Database}
+	return p, p.start(ctx, out)
+}
+
+// createPrimary leaves no data directory if it fails.
+func (c devCommand) createPrimary(ctx context.Context, options postgres.Options, out io.Writer) (_ *primary, err error) {
+	var source *dump
+	if c.Dump != "" {
+		if source, err = openDump(ctx, c.Dump); err != nil {
+			return nil, err
+		}
+		defer source.close()
+		options.BinDir = source.binDir
+	}
+
+	server, err := postgres.Create(ctx, options)
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			_ = server.Destroy(context.WithoutCancel(ctx)) // the next start removes what is left
+		}
+	}()
+	marker := filepath.Join(options.Dir, incompleteFile)
+	if err := durable.WriteFile(marker, nil, 0o600); err != nil {
 		return nil, err
 	}
 
-	p := &primary{server: server, database: database}
-	fmt.Fprintf(out, "primary host=%s port=%d user=postgres dbname=%s\n", server.SocketDir(), server.Port(), database)
-	if isNew {
-		err = p.fill(ctx, files, out)
-	}
-	if err != nil {
-		_ = server.Stop(context.WithoutCancel(ctx), true)
+	p := &primary{server: server, database: c.Database}
+	if err := p.start(ctx, out); err != nil {
 		return nil, err
 	}
-	return p, nil
+	if err := p.fill(ctx, source, c.Init, out); err != nil {
+		return nil, err
+	}
+	return p, os.Remove(marker)
+}
+
+func (p *primary) start(ctx context.Context, out io.Writer) error {
+	if err := p.server.Start(ctx); err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "primary host=%s port=%d user=postgres dbname=%s\n", p.server.SocketDir(), p.server.Port(), p.database)
+	return nil
 }
 
 // stop stops the server, even if another process has restarted it, as a switchover does.
@@ -70,14 +114,24 @@ func (p *primary) stop(ctx context.Context) error {
 	return errors.Join(err, failed)
 }
 
-//go:embed primary.sql
-var primarySQL string
+var (
+	//go:embed primary.sql
+	primarySQL string
+	//go:embed primary_trial.sql
+	trialRolesSQL string
+)
 
-// fill creates the database, runs the files with psql, and creates the role that the agent uses.
-func (p *primary) fill(ctx context.Context, files []string, out io.Writer) error {
+// fill creates the database, restores the dump, if any, runs the files with psql, and creates the agent's role.
+func (p *primary) fill(ctx context.Context, source *dump, files []string, out io.Writer) error {
 	if err := p.exec(ctx, "postgres", "CREATE DATABASE "+quote.Ident(p.database)); err != nil {
 		return err
 	}
+	if source != nil {
+		if err := p.restore(ctx, source, out); err != nil {
+			return err
+		}
+	}
+
 	for _, file := range files {
 		start := time.Now()
 		f, err := os.Open(file)
@@ -96,10 +150,34 @@ func (p *primary) fill(ctx context.Context, files []string, out io.Writer) error
 	return p.exec(ctx, p.database, primarySQL, deployed.PublicationTrigger)
 }
 
-func (p *primary) exec(ctx context.Context, database string, statements ...string) error {
-	conn, err := pgx.Connect(ctx, p.server.DSN(postgres.Superuser, database))
+func (p *primary) restore(ctx context.Context, source *dump, out io.Writer) error {
+	conn, err := p.connect(ctx, p.database)
 	if err != nil {
-		return fmt.Errorf("connect to the temporary primary: %w", err)
+		return err
+	}
+	defer func() { _ = conn.Close(ctx) }()
+	if err := restoreDump(ctx, source, conn, out); err != nil {
+		return err
+	}
+	if source.major != 0 && source.major != p.server.Version() {
+		fmt.Fprintf(out, "  the dump is from PostgreSQL %d, but the trial runs %d\n", source.major, p.server.Version())
+	}
+	return p.exec(ctx, p.database, trialRolesSQL)
+}
+
+// connect opens a superuser session whose statements do not count as the application's load.
+func (p *primary) connect(ctx context.Context, database string) (*pgx.Conn, error) {
+	conn, err := pgx.Connect(ctx, p.server.DSN(postgres.Superuser, database)+" pg_stat_statements.track=none")
+	if err != nil {
+		return nil, fmt.Errorf("connect to the temporary primary: %w", err)
+	}
+	return conn, nil
+}
+
+func (p *primary) exec(ctx context.Context, database string, statements ...string) error {
+	conn, err := p.connect(ctx, database)
+	if err != nil {
+		return err
 	}
 	defer func() { _ = conn.Close(ctx) }()
 	if err := restore.Exec(ctx, conn.PgConn(), statements...); err != nil {

@@ -1,8 +1,8 @@
 -- Creates the role that the agent uses on the temporary primary of foreshadow dev. The superuser runs this script.
 CREATE EXTENSION IF NOT EXISTS pg_stat_statements;
-DO $$ BEGIN CREATE ROLE foreshadow LOGIN REPLICATION; EXCEPTION WHEN duplicate_object THEN NULL; END $$;
+DO $$ BEGIN CREATE ROLE foreshadow; EXCEPTION WHEN duplicate_object THEN NULL; END $$;
 -- The agent copies all rows. Clients stay subject to row-level security.
-ALTER ROLE foreshadow BYPASSRLS;
+ALTER ROLE foreshadow LOGIN REPLICATION BYPASSRLS;
 GRANT pg_monitor, pg_read_all_data TO foreshadow;
 DO $$
 DECLARE

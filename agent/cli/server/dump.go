@@ -1,0 +1,188 @@
+package server
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/sql/sqlerr"
+)
+
+// dump is the SQL text of a dump. It is streamed, because it can be larger than the memory.
+type dump struct {
+	*bufio.Reader
+	name   string // for messages; has no password
+	major  int    // of the dumped server; 0 if the text was not written by pg_dump
+	binDir string // the programs that can restore it
+	close  func()
+}
+
+const dumpHeaderSize = 1024
+
+var (
+	connectionString = regexp.MustCompile(`^(postgres(ql)?://|\s*\w+\s*=)`)
+	dumpedVersion    = regexp.MustCompile(`(?m)^-- Dumped from database version (\d+)`)
+)
+
+// openDump opens a file or directory in any format of pg_dump, or runs pg_dump if source is a connection string.
+func openDump(ctx context.Context, source string) (*dump, error) {
+	d := &dump{name: source, close: func() {}}
+	var err error
+	switch info, statErr := os.Stat(source); {
+	case statErr != nil && connectionString.MatchString(source):
+		err = d.readServer(ctx, source)
+	case statErr != nil:
+		err = fmt.Errorf("open the dump: %w", statErr)
+	case info.IsDir():
+		err = d.readOutput(ctx, nil, nil, "pg_restore", "--create", "--file=-", "--", source)
+	default:
+		err = d.readFile(ctx, source)
+	}
+
+	if err == nil {
+		err = d.checkHeader()
+	}
+	if err != nil {
+		d.close()
+		return nil, err
+	}
+	return d, nil
+}
+
+func (d *dump) readServer(ctx context.Context, dsn string) error {
+	config, err := conninfo.Parse(dsn)
+	if err != nil {
+		return err
+	}
+	d.name = conninfo.Where(dsn)
+	return d.readOutput(ctx, nil, []string{"PGPASSWORD=" + config.Password},
+		"pg_dump", "--create", "--no-password", "--lock-wait-timeout=30s", "--dbname="+conninfo.WithoutPassword(dsn))
+}
+
+func (d *dump) readFile(ctx context.Context, name string) error {
+	file, err := os.Open(name)
+	if err != nil {
+		return fmt.Errorf("open the dump: %w", err)
+	}
+	d.close = func() { file.Close() }
+	d.Reader = bufio.NewReader(file)
+
+	if d.hasMagic(0, "\x1f\x8b") {
+		uncompressed, err := gzip.NewReader(d.Reader)
+		if err != nil {
+			return fmt.Errorf("read %s: %w", name, err)
+		}
+		d.Reader = bufio.NewReader(uncompressed)
+	}
+	if isArchive := d.hasMagic(0, "PGDMP") || d.hasMagic(257, "ustar"); isArchive {
+		return d.readOutput(ctx, d.Reader, nil, "pg_restore", "--create", "--file=-")
+	}
+	return nil
+}
+
+func (d *dump) hasMagic(offset int, magic string) bool {
+	header, _ := d.Peek(offset + len(magic)) // a later read repeats the error
+	return len(header) > offset && string(header[offset:]) == magic
+}
+
+// readOutput starts the newest installed version of a program, and reads its output. If the program fails, so does the
+// last read.
+func (d *dump) readOutput(ctx context.Context, input io.Reader, env []string, program string, args ...string) error {
+	binDir, err := postgres.FindBinDir()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	output, writer := io.Pipe()
+	var messages strings.Builder
+	cmd := exec.CommandContext(ctx, filepath.Join(binDir, program), args...)
+	cmd.Env = append(append([]string{"PGCONNECT_TIMEOUT=10"}, os.Environ()...), env...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = input, writer, &messages
+
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		err := cmd.Run()
+		if err != nil {
+			err = sqlerr.New(sqlerr.ObjectNotInState, "could not read %s: %v\n%s", d.name, err,
+				strings.TrimSpace(messages.String())).WithHint("%s", programHints[program])
+		}
+		writer.CloseWithError(err)
+	}()
+
+	closeInput := d.close
+	d.close = func() {
+		cancel()
+		output.Close()
+		closeInput()
+		<-done
+	}
+	d.Reader = bufio.NewReader(output)
+	return nil
+}
+
+var programHints = map[string]string{
+	"pg_dump":    "The role must log in and read all tables, and pg_dump must not be older than the server.",
+	"pg_restore": "The dump must be complete, and pg_restore must not be older than the pg_dump that wrote it.",
+}
+
+// checkHeader refuses what cannot be restored, and chooses the dumped server's major version if that is installed.
+func (d *dump) checkHeader() error {
+	header, err := d.Peek(dumpHeaderSize)
+	switch {
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return d.truncated()
+	case err != nil && !errors.Is(err, io.EOF):
+		return err
+	case len(header) == 0 || bytes.IndexByte(header, 0) >= 0:
+		return sqlerr.New(sqlerr.InvalidParameterValue, "%s is not a dump", d.name).
+			WithHint("Give the output of pg_dump. If it was compressed with another program than gzip, decompress it.")
+	case bytes.Contains(header, []byte("-- PostgreSQL database cluster dump")):
+		return sqlerr.New(sqlerr.FeatureNotSupported, "%s was written by pg_dumpall", d.name).
+			WithHint("Dump one database with pg_dump. Its roles are created automatically.")
+	}
+
+	if version := dumpedVersion.FindSubmatch(header); version != nil {
+		d.major, _ = strconv.Atoi(string(version[1])) // digits only
+	}
+	if d.binDir, err = postgres.FindMajor(d.major); err != nil {
+		return err
+	}
+	installed, err := postgres.Major(d.binDir)
+	if err == nil && installed < d.major {
+		return sqlerr.New(sqlerr.FeatureNotSupported, "%s is from PostgreSQL %d, but %s has version %d",
+			d.name, d.major, d.binDir, installed).
+			WithHint("Install PostgreSQL %d, or set %s to the directory of its programs.", d.major, postgres.EnvBin)
+	}
+	return err
+}
+
+// readLine returns io.EOF with the text after the last newline.
+func (d *dump) readLine() (string, error) {
+	line, err := d.ReadString('\n')
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return "", d.truncated()
+	}
+	return line, err
+}
+
+func (d *dump) truncated() error {
+	problem := "is truncated"
+	if d.major == 0 {
+		problem += ", or is not a dump"
+	}
+	return sqlerr.New(sqlerr.InvalidParameterValue, "%s %s", d.name, problem).
+		WithHint("Check that pg_dump has succeeded, and that the whole file was copied.")
+}

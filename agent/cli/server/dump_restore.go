@@ -1,0 +1,217 @@
+package server
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/cli/terminal"
+	"foreshadow/agent/postgres/restore"
+	"foreshadow/sql/lexer"
+	"foreshadow/sql/quote"
+	"foreshadow/sql/sqlerr"
+)
+
+// restorer runs a dump in an empty database. Unlike package restore, it streams rows, and stops at the first error.
+// Unlike psql, it runs no backslash commands.
+type restorer struct {
+	dump     *dump
+	conn     *pgx.Conn // as superuser
+	progress *progressPrinter
+
+	rows              int64
+	knownRoles        map[string]bool
+	createdRoles      []string
+	omittedKinds      []string
+	missingExtensions []string
+}
+
+// restoreDump restores and analyzes a dump, and prints a summary.
+func restoreDump(ctx context.Context, d *dump, conn *pgx.Conn, out io.Writer) error {
+	start := time.Now()
+	r := &restorer{dump: d, conn: conn, progress: newProgressPrinter(out), knownRoles: map[string]bool{}}
+	if err := restore.Exec(ctx, conn.PgConn(), "SET synchronous_commit = off"); err != nil {
+		return err
+	}
+	if err := r.runAll(ctx); err != nil {
+		return err
+	}
+
+	if r.rows == 0 {
+		return sqlerr.New(sqlerr.InvalidParameterValue, "%s has no rows, so every query and migration would be fast", d.name).
+			WithHint("Run pg_dump without --schema-only.")
+	}
+	if err := restore.Exec(ctx, conn.PgConn(), "RESET SESSION AUTHORIZATION", "VACUUM (ANALYZE)"); err != nil {
+		return fmt.Errorf("analyze the restored tables: %w", err)
+	}
+
+	fmt.Fprintf(out, "restored %d rows from %s in %.1f s\n", r.rows, d.name, time.Since(start).Seconds())
+	printNames(out, "roles created", r.createdRoles)
+	printNames(out, "left out", r.omittedKinds)
+	printNames(out, "extensions that this host lacks", r.missingExtensions)
+	return nil
+}
+
+func (r *restorer) runAll(ctx context.Context) error {
+	var pending strings.Builder // the text after the last complete statement
+	hasEntries := r.dump.major == 0
+	for {
+		line, err := r.dump.readLine()
+		if err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
+		pending.WriteString(line)
+		isLast := err != nil
+		if !isLast && !strings.HasSuffix(strings.TrimSpace(line), ";") {
+			continue
+		}
+
+		statements, isComplete, err := splitStatements(pending.String())
+		if err != nil {
+			return err
+		}
+		if isComplete {
+			hasEntries = hasEntries || strings.Contains(pending.String(), "\n-- Name: ")
+			for _, sql := range statements {
+				if isCleanup := !hasEntries && cleanupStatement.MatchString(sql); isCleanup {
+					continue
+				}
+				if err := r.run(ctx, sql); err != nil {
+					return err
+				}
+			}
+		}
+
+		if isLast {
+			hasTrailer := strings.Contains(pending.String(), "-- PostgreSQL database dump complete")
+			if !isComplete || r.dump.major != 0 && !hasTrailer {
+				return r.dump.truncated()
+			}
+			return nil
+		}
+		if isComplete {
+			pending.Reset()
+		}
+	}
+}
+
+// splitStatements omits comments, and the backslash commands that pg_dump writes.
+func splitStatements(text string) (statements []string, isComplete bool, err error) {
+	for before, sql := range lexer.Statements(text + "\n") {
+		for _, command := range backslashCommand.FindAllString(before, -1) {
+			if !slices.Contains([]string{`\connect`, `\encoding`, `\restrict`, `\unrestrict`}, command) {
+				return nil, false, sqlerr.New(sqlerr.FeatureNotSupported, "the dump has the psql command %s", command).
+					WithHint("To run a script with psql, give it to --init, and add --instance trial.")
+			}
+		}
+		isComplete = sql == ""
+		if !isComplete {
+			statements = append(statements, sql)
+		}
+	}
+	return statements, isComplete, nil
+}
+
+func (r *restorer) run(ctx context.Context, sql string) error {
+	if needlessStatement.MatchString(sql) {
+		return nil
+	}
+	if kind := omittedKind(sql); kind != "" {
+		r.omittedKinds = append(r.omittedKinds, kind)
+		return nil
+	}
+	if err := r.createRoles(ctx, namedRoles(sql)); err != nil {
+		return err
+	}
+
+	tag, err := r.exec(ctx, renameDatabase(sql, r.conn.Config().Database))
+	if tag.Insert() || copyStatement.MatchString(sql) {
+		r.rows += tag.RowsAffected()
+	}
+	r.progress.print(fmt.Sprintf("restoring: %d rows so far", r.rows))
+
+	rejection, isRejected := errors.AsType[*pgconn.PgError](err)
+	if !isRejected {
+		return err
+	}
+	if extension := createExtension.FindStringSubmatch(sql); extension != nil { // objects that need it fail later
+		r.missingExtensions = append(r.missingExtensions, extension[1])
+		return nil
+	}
+	hint := "Correct the dump, or leave the object out of it, as with pg_dump --exclude-table."
+	if len(r.missingExtensions) > 0 {
+		hint = "Install the extensions that this host lacks: " + strings.Join(r.missingExtensions, ", ") + "."
+	}
+	summary, _, _ := strings.Cut(sql, " VALUES") // omits row data
+	return sqlerr.New(rejection.Code, "could not restore %s: %s\n  in: %s", r.dump.name, rejection.Message,
+		terminal.Sanitize(summary, 100)).WithHint("%s", hint)
+}
+
+// exec runs a statement. For COPY, it also consumes the rows that follow in the dump.
+func (r *restorer) exec(ctx context.Context, sql string) (pgconn.CommandTag, error) {
+	if !copyStatement.MatchString(sql) {
+		return r.conn.Exec(ctx, sql)
+	}
+	rows := &copyReader{dump: r.dump}
+	tag, err := r.conn.PgConn().CopyFrom(ctx, rows, sql)
+	if pg, ok := errors.AsType[*pgconn.PgError](err); ok && pg.Code == sqlerr.QueryCanceled { // the reader has failed
+		return tag, cmp.Or(rows.err, err)
+	}
+	return tag, err
+}
+
+// copyReader reads the rows of one COPY statement.
+type copyReader struct {
+	dump    *dump
+	pending bytes.Buffer
+	err     error // io.EOF after the end marker
+}
+
+func (c *copyReader) Read(buffer []byte) (int, error) {
+	for c.pending.Len() < len(buffer) && c.err == nil {
+		switch line, err := c.dump.readLine(); {
+		case errors.Is(err, io.EOF):
+			c.err = c.dump.truncated()
+		case err != nil:
+			c.err = err
+		case strings.TrimRight(line, "\r\n") == `\.`:
+			c.err = io.EOF
+		default:
+			c.pending.WriteString(line)
+		}
+	}
+	if c.pending.Len() == 0 {
+		return 0, c.err
+	}
+	return c.pending.Read(buffer)
+}
+
+// createRoles creates those of the roles that do not exist. They cannot log in.
+func (r *restorer) createRoles(ctx context.Context, roles []string) error {
+	for _, role := range roles {
+		if r.knownRoles[role] {
+			continue
+		}
+		r.knownRoles[role] = true
+
+		var exists bool
+		err := r.conn.QueryRow(ctx, "SELECT pg_catalog.to_regrole($1) IS NOT NULL", quote.Ident(role)).Scan(&exists)
+		if err == nil && !exists {
+			r.createdRoles = append(r.createdRoles, role)
+			_, err = r.conn.Exec(ctx, "SET LOCAL SESSION AUTHORIZATION DEFAULT; CREATE ROLE "+quote.Ident(role))
+		}
+		if err != nil {
+			return fmt.Errorf("create role %q: %w", role, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,83 @@
+package server
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"foreshadow/sql/lexer"
+	"foreshadow/sql/quote"
+)
+
+// These match statements as pg_dump writes them.
+var (
+	// needlessStatement concerns what the temporary primary has already, or what it would reject: a setting of a newer
+	// pg_dump, the comment of a missing extension, and a wrapper's owner that is not a superuser.
+	needlessStatement = regexp.MustCompile(`^((CREATE|DROP) DATABASE |CREATE SCHEMA public;|SET transaction_timeout |` +
+		`SET default_tablespace = '';|COMMENT ON EXTENSION |ALTER FOREIGN DATA WRAPPER .* OWNER TO )`)
+	// cleanupStatement is what pg_dump --clean writes before the first object.
+	cleanupStatement = regexp.MustCompile(`^(DROP|ALTER) `)
+	// omittedStatement concerns objects that reach other servers, or depend on the dumped server's host.
+	omittedStatement = regexp.MustCompile(`(?i)^(?:(?:CREATE|ALTER|COMMENT\s+ON)\s+` +
+		`(PUBLICATION|SUBSCRIPTION|USER MAPPING)|(SECURITY LABEL)|` +
+		`(?:ALTER (?:DATABASE|ROLE) .* )?SET "?(?:default|temp)_(tablespace)s?"?)\s`)
+
+	backslashCommand  = regexp.MustCompile(`(?m)^\\\S+`)
+	copyStatement     = regexp.MustCompile(`(?i)^COPY\s`)
+	createExtension   = regexp.MustCompile(`^CREATE EXTENSION (?:IF NOT EXISTS )?([^\s;]+)`)
+	databaseStatement = regexp.MustCompile(`^(ALTER (DATABASE|ROLE)|COMMENT ON DATABASE|GRANT|REVOKE) `)
+	roleStatement     = regexp.MustCompile(`^(GRANT|REVOKE|ALTER|CREATE (POLICY|SCHEMA)|SET SESSION AUTHORIZATION) `)
+)
+
+// omittedKind returns the kind of object, in the plural, if the statement must not run.
+func omittedKind(sql string) string {
+	groups := omittedStatement.FindStringSubmatch(sql)
+	if groups == nil {
+		return ""
+	}
+	return strings.ToLower(strings.Join(groups[1:], "")) + "s"
+}
+
+// renameDatabase applies a statement on the dumped database, such as its search_path, to the given one.
+func renameDatabase(sql, database string) string {
+	if !databaseStatement.MatchString(sql) {
+		return sql
+	}
+	tokens := lexer.Scan(sql)
+	for i := 1; i+1 < len(tokens); i++ {
+		if sql[tokens[i].From:tokens[i].To] == "DATABASE" { // in lower case, it is a name
+			name := tokens[i+1]
+			return sql[:name.From] + quote.Ident(database) + sql[name.To:]
+		}
+	}
+	return sql
+}
+
+// namedRoles returns the owners and grantees in a statement.
+func namedRoles(sql string) (roles []string) {
+	if !roleStatement.MatchString(sql) {
+		return nil
+	}
+	tokens := lexer.Scan(sql)
+	hasGrantees := tokens[0].Is("grant") || tokens[0].Is("revoke") || tokens[1].Is("policy") || tokens[1].Is("default")
+
+	expectsRole := false
+	for i := 1; i+1 < len(tokens); i++ {
+		t, previous := tokens[i], tokens[i-1]
+		switch {
+		case tokens[1].Is("policy") && t.Is("("): // an expression follows
+			return roles
+		case t.Is("to") && previous.Is("owner"),
+			(t.Is("to") || t.Is("from")) && hasGrantees,
+			t.Is("role") && (previous.Is("for") || previous.Is("alter")),
+			t.Is("authorization"):
+			expectsRole = true
+		case expectsRole && !t.Is(","):
+			if !slices.ContainsFunc([]string{"public", "current_user", "default"}, t.Is) {
+				roles = append(roles, t.Value)
+			}
+			expectsRole = tokens[i+1].Is(",")
+		}
+	}
+	return roles
+}
