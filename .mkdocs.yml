@@ -8,6 +8,7 @@ markdown_extensions: [sane_lists] # keeps the numbers of a list that code blocks
 nav:
   - README.md
   - Getting started:
+      - start/trial.md
       - start/report.md
       - start/tutorial.md
       - start/concepts.md
