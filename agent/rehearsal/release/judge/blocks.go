@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/sqlerr"
@@ -29,7 +30,7 @@ func (j *judgment) judgeLocks() {
 		if verdict == rehearsal.Pass {
 			continue
 		}
-		if what := j.blockedBy(h); what != "" {
+		if what := cmp.Or(j.blockedBy(h), j.blockedWithoutLoad(h)); what != "" {
 			j.recordBlock(h.Step, verdict, fmt.Sprintf("blocks %s, holding %s on %s for %s%s", what, h.Mode, h.Relation,
 				units.Duration(h.Held), h.diskRemark(j.MaxBlock)))
 		}
@@ -115,6 +116,23 @@ func (j *judgment) blockedBy(h LockHold) string {
 				return fmt.Sprintf("changes of %d rows", h.Rows)
 			}
 		}
+	}
+	return ""
+}
+
+// blockedWithoutLoad is like blockedBy if no statement at all is known. Every table that existed before the migration
+// then counts as used.
+func (j *judgment) blockedWithoutLoad(h LockHold) string {
+	isTable := func(o catalog.Object) bool { return o.Kind == "table" && o.OID == h.OID }
+	isNew := slices.ContainsFunc(j.Schema.Added, isTable) && !slices.ContainsFunc(j.Schema.Removed, isTable)
+	isIndexOrSequence := strings.HasPrefix(h.Relation, "index ") || strings.HasPrefix(h.Relation, "sequence ")
+	switch {
+	case len(j.Projection.Statements) > 0 || isNew || isIndexOrSequence:
+		return ""
+	case h.Mode.BlocksReads():
+		return "any reads and writes (no load is known)"
+	case h.Mode.BlocksWrites():
+		return "any writes (no load is known)"
 	}
 	return ""
 }
