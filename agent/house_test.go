@@ -78,9 +78,9 @@ var systems = []system{
 		`agent/orchestrator/builder/masking agent/orchestrator/builder/planonly agent/orchestrator/builder/seed`,
 	}},
 	// Rehearsals get their servers through an interface, so they do not depend on the orchestrator.
-	{"rehearsal", "contents forecast/risk hosts postgres", []string{
+	{"rehearsal", "contents forecast/chart forecast/risk hosts postgres", []string{
 		`agent/rehearsal agent/rehearsal/dismiss agent/rehearsal/migrations agent/rehearsal/workload`,
-		`agent/rehearsal/load`,
+		`agent/rehearsal/load agent/rehearsal/testreport`,
 		`agent/rehearsal/advise`,
 		`agent/rehearsal/queries`,
 		`agent/rehearsal/release/facts`,
@@ -112,6 +112,7 @@ var systems = []system{
 	}},
 	{"interfaces", `cluster config database forecast/chart governance mirror orchestrator orchestrator-inputs postgres
 		contents prediction rehearsal shadow sql successor`, []string{
+		`agent/console/style`,
 		`agent/admin agent/admin/metrics agent/console agent/frontend`,
 	}},
 	{"process", `cluster config database governance interfaces mirror models orchestrator orchestrator-inputs postgres

@@ -15,12 +15,10 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/agent/console/style"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
 )
-
-//go:embed style.css
-var assets embed.FS
 
 // handler routes requests. The POST requests (sign-in, sign-out and DDL assessment) are rejected if they are
 // cross-origin.
@@ -28,7 +26,7 @@ func (s *Server) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /style.css", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=300")
-		http.ServeFileFS(w, r, assets, "style.css")
+		http.ServeContent(w, r, "style.css", time.Time{}, strings.NewReader(style.CSS))
 	})
 
 	mux.HandleFunc("GET /sign-in", s.signInForm)

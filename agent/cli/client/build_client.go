@@ -11,6 +11,7 @@ import (
 
 	"foreshadow/agent/cli/terminal"
 	"foreshadow/agent/rehearsal/migrations"
+	"foreshadow/agent/rehearsal/testreport"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
@@ -23,7 +24,7 @@ func (c testCommand) checkBuild() error {
 	return nil
 }
 
-func (c testCommand) testFix(context.Context, terminal.Streams, *pgx.Conn, string) (*releaseReport, error) {
+func (c testCommand) testFix(context.Context, terminal.Streams, *pgx.Conn, string) (*testreport.Report, error) {
 	return nil, c.checkBuild()
 }
 

@@ -15,7 +15,7 @@ import (
 
 	"foreshadow/agent/cli/help"
 	"foreshadow/agent/cli/terminal"
-	"foreshadow/agent/rehearsal/migrations"
+	"foreshadow/agent/rehearsal/testreport"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
@@ -89,61 +89,6 @@ func countFlag(parsed *kong.Context, name string) (count int) {
 	return count
 }
 
-// releaseReport is the command's output. Times are in milliseconds.
-type releaseReport struct {
-	Rehearsal int64  `json:"rehearsal"`
-	Instance  string `json:"instance"`
-	Kind      string `json:"kind,omitempty"`
-	Verdict   string `json:"verdict"`
-	Reason    string `json:"reason"`
-
-	// These are the parts of Reason.
-	Summary string `json:"summary"`
-	Cause   string `json:"cause,omitempty"`
-	Next    string `json:"next,omitempty"`
-	Caveats string `json:"caveats,omitempty"`
-
-	Steps      []releaseStep   `json:"steps"`
-	Statements []loadStatement `json:"statements"`
-	Queries    []newStatement  `json:"queries,omitempty"`
-
-	// These are set only for --migration.
-	Tool       string               `json:"tool,omitempty"`
-	Skipped    []migrations.Skipped `json:"skipped,omitempty"`
-	SaferFiles []migrations.File    `json:"safer_files,omitempty"`
-
-	width int // of the terminal; 0 if lines are not wrapped
-}
-
-type releaseStep struct {
-	Phase        string   `json:"phase"`
-	Statement    *string  `json:"statement"`
-	Lock         *string  `json:"lock"`
-	Duration     *float64 `json:"duration_ms"`
-	Waited       *float64 `json:"waited_ms"`
-	Held         *float64 `json:"held_ms"`
-	Blocked      *int64   `json:"blocked"`
-	LongestBlock *float64 `json:"longest_block_ms"`
-	Rewritten    *int64   `json:"rewritten_bytes"`
-	WAL          *int64   `json:"wal_bytes"`
-	Verdict      *string  `json:"verdict"`
-	Detail       *string  `json:"detail"`
-
-	File string `json:"file,omitempty" db:"-"`
-	Line int64  `json:"line,omitempty" db:"-"`
-}
-
-type loadStatement struct {
-	Phase     string   `json:"phase"`
-	Statement *string  `json:"statement"`
-	Calls     int64    `json:"calls"`
-	Errors    int64    `json:"errors"`
-	P50       *float64 `json:"p50_ms"`
-	P95       *float64 `json:"p95_ms"`
-	P99       *float64 `json:"p99_ms"`
-	Note      *string  `json:"note"`
-}
-
 const (
 	reportSQL = `SELECT instance, kind, verdict, reason FROM foreshadow.rehearsals WHERE rehearsal = $1`
 	stepsSQL  = `SELECT phase, statement, lock, duration_ms, waited_ms, held_ms, blocked, longest_block_ms, rewritten_bytes,
@@ -166,63 +111,63 @@ func (c testCommand) Run(ctx context.Context, t terminal.Streams) error {
 
 	r, err := c.testUntilPrepared(ctx, t)
 	if err == nil {
-		r.locateQueries(c.Queries)
-		err = r.print(t.Out, c.Format)
+		r.LocateQueries(c.Queries)
+		err = printReport(r, t.Out, c.Format)
 	}
 	if err != nil {
 		r = c.reportError(t, terminal.ServerError(err))
 	}
-	err = errors.Join(r.save(c.MarkdownFile, "markdown"), r.save(c.JUnitFile, "junit"), r.save(c.AnnotationsFile, "annotations"))
+	err = errors.Join(saveReport(r, c.MarkdownFile, "markdown"), saveReport(r, c.JUnitFile, "junit"), saveReport(r, c.AnnotationsFile, "annotations"))
 	if err != nil {
 		terminal.PrintError(err, t.Err)
 		return terminal.Failure(2)
 	}
 
 	switch r.Verdict {
-	case verdictPass:
+	case testreport.Pass:
 		return nil
-	case verdictFail:
+	case testreport.Fail:
 		return terminal.Failure(1)
 	}
 	return terminal.Failure(2)
 }
 
 // reportError prints an error and converts it to a report, because CI systems expect a report in any case.
-func (c testCommand) reportError(t terminal.Streams, err error) *releaseReport {
+func (c testCommand) reportError(t terminal.Streams, err error) *testreport.Report {
 	if errors.Is(err, context.Canceled) {
 		err = errors.New("the test was interrupted")
 	}
 	terminal.PrintError(err, t.Err)
-	r := &releaseReport{Instance: c.Instance, Verdict: verdictUnknown, Reason: err.Error()}
+	r := &testreport.Report{Instance: c.Instance, Verdict: testreport.Unknown, Reason: err.Error()}
 	if sqlerr.Code(err) == sqlerr.SyntaxError {
-		r.Verdict = verdictFail
+		r.Verdict = testreport.Fail
 	}
 	if c.Format == "junit" {
-		_ = r.print(t.Out, c.Format) // the exit status already reports a failure
+		_ = printReport(r, t.Out, c.Format) // the exit status already reports a failure
 	}
 	return r
 }
 
 // testUntilPrepared repeats the test of a command that has failed on rows that only the instance has. The agent asks
 // for that only if the command got further than before.
-func (c testCommand) testUntilPrepared(ctx context.Context, t terminal.Streams) (*releaseReport, error) {
+func (c testCommand) testUntilPrepared(ctx context.Context, t terminal.Streams) (*testreport.Report, error) {
 	c.With = maps.Collect(maps.All(c.With)) // unlike maps.Clone, never nil
 	for {
 		r, err := c.testWhenReady(ctx, t)
 		if err != nil {
 			return nil, err
 		}
-		i := slices.IndexFunc(r.Steps, func(s releaseStep) bool { return s.Phase == phaseRepeat })
-		if i < 0 || value(r.Steps[i].Statement) == c.With["expected_ddl"] {
+		i := slices.IndexFunc(r.Steps, func(s testreport.Step) bool { return s.Phase == testreport.PhaseRepeat })
+		if i < 0 || r.Steps[i].SQL() == c.With["expected_ddl"] {
 			return r, nil
 		}
 
-		c.With["expected_ddl"] = value(r.Steps[i].Statement)
+		c.With["expected_ddl"] = r.Steps[i].SQL()
 		fmt.Fprintln(t.Err, "foreshadow: only rows of the instance violate a constraint; testing again without them")
 	}
 }
 
-func (c testCommand) test(ctx context.Context, t terminal.Streams) (_ *releaseReport, err error) {
+func (c testCommand) test(ctx context.Context, t terminal.Streams) (_ *testreport.Report, err error) {
 	if c.With, err = c.withDismissed(); err != nil {
 		return nil, err
 	}
@@ -259,7 +204,7 @@ func (c testCommand) dialForTest(ctx context.Context, t terminal.Streams) (*pgx.
 }
 
 // readTestReport runs the statement that ends a test, and reads its report.
-func readTestReport(ctx context.Context, conn *pgx.Conn, statement string) (*releaseReport, error) {
+func readTestReport(ctx context.Context, conn *pgx.Conn, statement string) (*testreport.Report, error) {
 	rows, _ := conn.Query(ctx, statement) // CollectRows returns the error
 	steps, err := pgx.CollectRows(rows, pgx.RowToMap)
 	if err != nil {
@@ -270,14 +215,14 @@ func readTestReport(ctx context.Context, conn *pgx.Conn, statement string) (*rel
 	}
 
 	id, _ := steps[0]["rehearsal"].(int64)
-	r := &releaseReport{Rehearsal: id}
-	if err := r.read(ctx, conn); err != nil {
+	r := &testreport.Report{Rehearsal: id}
+	if err := readReport(ctx, conn, r); err != nil {
 		return nil, fmt.Errorf("read the report of rehearsal %d: %w", id, err)
 	}
 	return r, nil
 }
 
-func (r *releaseReport) read(ctx context.Context, conn *pgx.Conn) error {
+func readReport(ctx context.Context, conn *pgx.Conn, r *testreport.Report) error {
 	if err := conn.QueryRow(ctx, reportSQL, r.Rehearsal).Scan(&r.Instance, &r.Kind, &r.Verdict, &r.Reason); err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"foreshadow/agent/cli/terminal"
 	"foreshadow/agent/predict/findings"
 	"foreshadow/agent/predict/report"
+	"foreshadow/agent/rehearsal/testreport"
 	"foreshadow/sql/lexer"
 	"foreshadow/sql/online"
 )
@@ -22,7 +23,7 @@ const triggersSetting = "foreshadow_script.triggers"
 
 // testFix runs the scripts of an object's findings as the command of a release test, and checks the copy before and
 // after. If the copy has the findings, their scripts are written for it, because the method depends on the size.
-func (c testCommand) testFix(ctx context.Context, t terminal.Streams, conn *pgx.Conn, start string) (*releaseReport, error) {
+func (c testCommand) testFix(ctx context.Context, t terminal.Streams, conn *pgx.Conn, start string) (*testreport.Report, error) {
 	rows, _ := conn.Query(ctx, "SELECT kind, object, coalesce(fix, '') AS fix FROM foreshadow.findings")
 	present, err := pgx.CollectRows(rows, pgx.RowToStructByNameLax[findings.Finding])
 	if err != nil {
@@ -67,35 +68,35 @@ func (c testCommand) testFix(ctx context.Context, t terminal.Streams, conn *pgx.
 	verdict, reason := judgeFix(c.Fix, before, after)
 	reason += caveat
 	finish := "FINISH TEST RELEASE EXIT 0"
-	if verdict == verdictFail {
+	if verdict == testreport.Fail {
 		finish = "FINISH TEST RELEASE EXIT 1"
 	}
 	r, err := readTestReport(ctx, conn, finish)
 	if err != nil {
 		return nil, err
 	}
-	if r.Verdict == verdictPass {
+	if r.Verdict == testreport.Pass {
 		r.Verdict = verdict
 	}
 	r.Reason = reason + "; " + r.Reason
-	r.Steps = append(r.Steps, releaseStep{Phase: "finding", Verdict: &verdict, Detail: &reason})
+	r.Steps = append(r.Steps, testreport.Step{Phase: "finding", Verdict: &verdict, Detail: &reason})
 	return r, nil
 }
 
 // judgeFix decides whether the findings of an object are gone.
 func judgeFix(object string, before, after *report.Report) (verdict, reason string) {
 	if remaining, err := FindingsOf(after.Findings, object); err == nil {
-		return verdictFail, "the finding remains: " + remaining[0].Summary
+		return testreport.Fail, "the finding remains: " + remaining[0].Summary
 	}
 	if _, err := FindingsOf(before.Findings, object); err != nil {
-		return verdictUnknown, "the instance does not show the finding, so the test cannot confirm that it is gone"
+		return testreport.Unknown, "the instance does not show the finding, so the test cannot confirm that it is gone"
 	}
 	for _, failure := range after.Failed {
 		if !slices.Contains(before.Failed, failure) {
-			return verdictUnknown, "the finding could not be checked again: " + failure
+			return testreport.Unknown, "the finding could not be checked again: " + failure
 		}
 	}
-	return verdictPass, "the finding is gone"
+	return testreport.Pass, "the finding is gone"
 }
 
 func fixStatements(found []findings.Finding) ([]string, error) {

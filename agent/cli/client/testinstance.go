@@ -9,12 +9,13 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/cli/terminal"
+	"foreshadow/agent/rehearsal/testreport"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
 
 // testWhenReady waits for an instance that is being rebuilt, and retries if the instance is replaced during the test.
-func (c testCommand) testWhenReady(ctx context.Context, t terminal.Streams) (*releaseReport, error) {
+func (c testCommand) testWhenReady(ctx context.Context, t terminal.Streams) (*testreport.Report, error) {
 	if len(c.program) > 0 {
 		if err := c.command(t).Check(ctx); err != nil {
 			return nil, err

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -13,13 +12,14 @@ import (
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/ledger"
 	"foreshadow/agent/rehearsal/migrations"
+	"foreshadow/agent/rehearsal/testreport"
 	"foreshadow/sql/parameter"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
 // testMigrations tests the files of --migration.
-func (c testCommand) testMigrations(ctx context.Context, t terminal.Streams) (*releaseReport, error) {
+func (c testCommand) testMigrations(ctx context.Context, t terminal.Streams) (*testreport.Report, error) {
 	transactions, err := c.transactions()
 	if err != nil {
 		return nil, err
@@ -30,8 +30,8 @@ func (c testCommand) testMigrations(ctx context.Context, t terminal.Streams) (*r
 		return nil, err
 	}
 
-	r := &releaseReport{Instance: c.Instance, Verdict: verdictPass, Reason: "the instance has all migrations already",
-		Steps: []releaseStep{}, Statements: []loadStatement{}}
+	r := &testreport.Report{Instance: c.Instance, Verdict: testreport.Pass, Reason: "the instance has all migrations already",
+		Steps: []testreport.Step{}, Statements: []testreport.Statement{}}
 	if plan.AllApplied && c.Queries != "" {
 		plan.Script = ""
 	}
@@ -40,7 +40,7 @@ func (c testCommand) testMigrations(ctx context.Context, t terminal.Streams) (*r
 			return nil, err
 		}
 	}
-	r.addPlan(plan)
+	r.AddPlan(plan)
 	return r, nil
 }
 
@@ -67,7 +67,7 @@ func (c testCommand) transactions() (migrations.Transactions, error) {
 	return migrations.Autocommit, nil
 }
 
-func (c testCommand) testPlan(ctx context.Context, t terminal.Streams, plan *migrations.Plan) (*releaseReport, error) {
+func (c testCommand) testPlan(ctx context.Context, t terminal.Streams, plan *migrations.Plan) (*testreport.Report, error) {
 	if !plan.AllApplied {
 		if err := c.checkSyntax(ctx, plan); err != nil {
 			return nil, err
@@ -126,58 +126,4 @@ func (h instanceHistory) withConnection(do func(*pgx.Conn) error) error {
 	}
 	defer conn.Close(context.WithoutCancel(h.ctx))
 	return do(conn)
-}
-
-// addPlan names the tool, the skipped files and the places of findings, and rewrites a safer script for the tool.
-func (r *releaseReport) addPlan(plan *migrations.Plan) {
-	r.Tool = plan.Tool
-	r.Skipped = plan.Skipped
-	r.locateSteps(plan)
-	for _, remark := range slices.Concat(plan.Remarks, summarizeSkipped(plan.Skipped)) {
-		r.Steps = append(r.Steps, releaseStep{Phase: phaseDetail, Detail: &remark})
-	}
-
-	for i, step := range r.Steps {
-		if step.Phase != phaseAdvice {
-			continue
-		}
-		files, advice := plan.Safer(value(step.Statement))
-		if advice != "" {
-			r.Steps[i].Detail = &advice
-		}
-		if len(files) > 0 {
-			r.Steps[i].Statement = new(listFiles(files))
-			r.SaferFiles = append(r.SaferFiles, files...)
-		}
-	}
-}
-
-// listFiles prints each file after its name. The names are not comments, so that the whole cannot run as one file.
-func listFiles(files []migrations.File) string {
-	var texts []string
-	for _, f := range files {
-		texts = append(texts, "==> "+f.Name+" <==\n"+f.Text)
-	}
-	return strings.TrimSpace(strings.Join(texts, "\n"))
-}
-
-// maxSkippedNames is the number of files that a remark names for each reason. JSON lists all.
-const maxSkippedNames = 5
-
-// summarizeSkipped returns one remark for each reason. It names the last files, because these are the newest.
-func summarizeSkipped(skipped []migrations.Skipped) (remarks []string) {
-	names := map[string][]string{}
-	for _, s := range skipped {
-		names[s.Reason] = append(names[s.Reason], s.File)
-	}
-
-	for _, reason := range slices.Sorted(maps.Keys(names)) {
-		omitted := max(0, len(names[reason])-maxSkippedNames)
-		remark := fmt.Sprintf("skipped (%s): %s", reason, strings.Join(names[reason][omitted:], ", "))
-		if omitted > 0 {
-			remark += fmt.Sprintf(", and %d earlier ones, which --format json lists", omitted)
-		}
-		remarks = append(remarks, remark)
-	}
-	return remarks
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/rehearsal/migrations"
+	"foreshadow/agent/rehearsal/testreport"
 )
 
 // readPlan reads files with the tool and the transactions of a command.
@@ -56,8 +57,8 @@ func TestReportNamesToolAndSkippedFilesAndSplitsAdvice(t *testing.T) {
 	for version := range 7 {
 		files[fmt.Sprint(version, "_a.down.sql")] = ""
 	}
-	r := releaseReport{Steps: []releaseStep{{Phase: phaseAdvice, Detail: new("Use:"), Statement: new("VACUUM a;\nVACUUM b;")}}}
-	r.addPlan(readPlan(t, testCommand{Tool: "golang-migrate"}, files))
+	r := testreport.Report{Steps: []testreport.Step{{Phase: "advice", Detail: new("Use:"), Statement: new("VACUUM a;\nVACUUM b;")}}}
+	r.AddPlan(readPlan(t, testCommand{Tool: "golang-migrate"}, files))
 
 	for format, wanted := range map[string][]string{
 		"text": {"migration tool: golang-migrate", "==> 9_safer.up.sql <==\nVACUUM a;\n\n==> 10_safer.up.sql <==\nVACUUM b;",
@@ -65,13 +66,26 @@ func TestReportNamesToolAndSkippedFilesAndSplitsAdvice(t *testing.T) {
 		"json": {`"tool": "golang-migrate"`, `"file": "0_a.down.sql"`, `"name": "10_safer.up.sql"`},
 	} {
 		var out strings.Builder
-		if err := r.print(&out, format); err != nil {
+		if err := printReport(&r, &out, format); err != nil {
 			t.Fatal(err)
 		}
 		for _, want := range wanted {
 			if !strings.Contains(out.String(), want) {
 				t.Errorf("%q is missing in\n%s", want, &out)
 			}
+		}
+	}
+}
+
+func TestUpgradeAndSettingsFlagsAreQuoted(t *testing.T) {
+	t.Parallel()
+	for want, c := range map[string]testCommand{
+		`TEST UPGRADE TO 18 ON "next" WITH ("mode" = 'copy')`:          {Upgrade: 18, With: map[string]string{"mode": "copy"}},
+		`TEST SETTINGS ("jit" = 'off', "x""" = 'a'') ON y') ON "next"`: {Set: map[string]string{"jit": "off", `x"`: "a') ON y"}},
+	} {
+		c.Instance = "next"
+		if got := c.change(); got != want {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }

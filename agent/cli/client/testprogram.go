@@ -13,6 +13,7 @@ import (
 
 	"foreshadow/agent/cli/migrator"
 	"foreshadow/agent/cli/terminal"
+	"foreshadow/agent/rehearsal/testreport"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -24,7 +25,7 @@ func (c testCommand) command(t terminal.Streams) migrator.Command {
 
 // runProgram starts a test with the statement start, runs the user's command on its copy, and returns the report.
 // The test belongs to conn, so the agent cleans up however this process ends.
-func (c testCommand) runProgram(ctx context.Context, t terminal.Streams, conn *pgx.Conn, start string) (*releaseReport, error) {
+func (c testCommand) runProgram(ctx context.Context, t terminal.Streams, conn *pgx.Conn, start string) (*testreport.Report, error) {
 	target, err := c.startTest(ctx, t, conn, start)
 	if err != nil {
 		return nil, err
@@ -55,7 +56,7 @@ func (c testCommand) runProgram(ctx context.Context, t terminal.Streams, conn *p
 }
 
 // finishTest sends the command's exit status and its waits for a CPU, given by their ends, and reads the report.
-func finishTest(ctx context.Context, conn *pgx.Conn, status int, waits map[time.Time]time.Duration) (*releaseReport, error) {
+func finishTest(ctx context.Context, conn *pgx.Conn, status int, waits map[time.Time]time.Duration) (*testreport.Report, error) {
 	var periods []string
 	for end, length := range waits {
 		periods = append(periods, fmt.Sprint(time.Since(end).Milliseconds(), length.Milliseconds()))

@@ -2,18 +2,6 @@ package client
 
 // These values appear in the agent's views and metrics. The packages that produce them need cgo, so a test compares them.
 const (
-	verdictPass    = "pass"
-	verdictFail    = "fail"
-	verdictUnknown = "unknown"
-	kindRelease    = "release"
-
-	phaseAdvice    = "advice"
-	phaseDetail    = "detail"
-	phaseMigration = "migration"
-	phaseQuery     = "query"
-	phaseRepeat    = "repeat"
-	phaseStatement = "statement"
-
 	captureCopying   = "copying"
 	captureStreaming = "streaming"
 	roleUnreachable  = "unreachable"

@@ -6,8 +6,6 @@ import (
 
 	"foreshadow/agent/database/group"
 	"foreshadow/agent/predict/findings"
-	"foreshadow/agent/rehearsal"
-	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/ingest"
 )
@@ -15,15 +13,6 @@ import (
 func TestValuesEqualThoseOfTheAgent(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ got, want any }{
-		{verdictPass, rehearsal.Pass},
-		{verdictFail, rehearsal.Fail},
-		{verdictUnknown, rehearsal.Unknown},
-		{kindRelease, rehearsal.Release},
-		{phaseQuery, judge.PhaseQuery},
-		{phaseRepeat, rehearsal.PhaseRepeat},
-		{phaseDetail, rehearsal.PhaseDetail},
-		{phaseAdvice, judge.PhaseAdvice},
-		{phaseStatement, judge.PhaseStatement},
 		{captureStreaming, ingest.Streaming},
 		{captureCopying, ingest.Copying},
 		{roleUnreachable, group.Unreachable},

@@ -1,4 +1,4 @@
-package client
+package testreport
 
 import (
 	"cmp"
@@ -24,22 +24,25 @@ const maxInlineLines = 8
 const maxNameLength = 160
 
 // IsLong reports whether the step's script is folded, or belongs at the end of the report.
-func (s releaseStep) IsLong() bool { return strings.Count(value(s.Statement), "\n") >= maxInlineLines }
+func (s Step) IsLong() bool { return strings.Count(value(s.Statement), "\n") >= maxInlineLines }
+
+// SQL returns the step's statement, or "" if it has none that the login may see.
+func (s Step) SQL() string { return value(s.Statement) }
 
 // Name returns the step's shortened statement, or else its phase.
-func (s releaseStep) Name() string {
+func (s Step) Name() string {
 	return cmp.Or(lexer.Fold(value(s.Statement), maxNameLength), s.Phase)
 }
 
 // isOfChange reports whether a step belongs to the tested change, rather than to the explanation of the verdict.
-func (s releaseStep) isOfChange() bool {
+func (s Step) isOfChange() bool {
 	return !slices.Contains([]string{phaseAdvice, phaseStatement, phaseQuery, phaseDetail}, s.Phase)
 }
 
-func (s releaseStep) isSetting() bool { return strings.HasPrefix(strings.ToUpper(s.Name()), "SET ") }
+func (s Step) isSetting() bool { return strings.HasPrefix(strings.ToUpper(s.Name()), "SET ") }
 
 // Measurements describes how long a step took, and what it has locked and written.
-func (s releaseStep) Measurements() string {
+func (s Step) Measurements() string {
 	var parts []string
 	if s.Duration != nil {
 		parts = append(parts, "took "+units.Milliseconds(*s.Duration))
@@ -57,7 +60,7 @@ func (s releaseStep) Measurements() string {
 }
 
 // Line returns a text after a prefix. In a terminal, it continues on indented lines.
-func (r *releaseReport) Line(prefix, text string) string {
+func (r *Report) Line(prefix, text string) string {
 	if r.width == 0 {
 		return prefix + text
 	}
@@ -66,60 +69,60 @@ func (r *releaseReport) Line(prefix, text string) string {
 }
 
 // Advice returns the safer way to write the migration, if there is one.
-func (r *releaseReport) Advice() []releaseStep { return r.stepsOf(phaseAdvice) }
+func (r *Report) Advice() []Step { return r.stepsOf(phaseAdvice) }
 
 // Findings returns the application's statements that failed or were not judged, except the one in the diagnosis.
-func (r *releaseReport) Findings() []releaseStep {
+func (r *Report) Findings() []Step {
 	return slices.DeleteFunc(r.stepsOf(phaseStatement), r.isExplained)
 }
 
 // Details returns the remarks that do not affect the verdict.
-func (r *releaseReport) Details() []releaseStep { return r.stepsOf(phaseDetail) }
+func (r *Report) Details() []Step { return r.stepsOf(phaseDetail) }
 
 // Safer returns the advice that the verdict does not already give.
-func (r *releaseReport) Safer() []releaseStep {
-	return slices.DeleteFunc(r.Advice(), func(s releaseStep) bool { return strings.Contains(r.Reason, value(s.Detail)) })
+func (r *Report) Safer() []Step {
+	return slices.DeleteFunc(r.Advice(), func(s Step) bool { return strings.Contains(r.Reason, value(s.Detail)) })
 }
 
-func (r *releaseReport) stepsOf(phase string) []releaseStep {
-	return slices.DeleteFunc(slices.Clone(r.Steps), func(s releaseStep) bool { return s.Phase != phase })
+func (r *Report) stepsOf(phase string) []Step {
+	return slices.DeleteFunc(slices.Clone(r.Steps), func(s Step) bool { return s.Phase != phase })
 }
 
 // OtherSteps returns MainSteps without those that the diagnosis explains.
-func (r *releaseReport) OtherSteps() []releaseStep {
+func (r *Report) OtherSteps() []Step {
 	return slices.DeleteFunc(r.MainSteps(), r.isExplained)
 }
 
 // OtherFindings returns the number of OtherSteps that have not passed.
-func (r *releaseReport) OtherFindings() int {
-	return len(slices.DeleteFunc(r.OtherSteps(), func(s releaseStep) bool { return s.Verdict == nil || *s.Verdict == verdictPass }))
+func (r *Report) OtherFindings() int {
+	return len(slices.DeleteFunc(r.OtherSteps(), func(s Step) bool { return s.Verdict == nil || *s.Verdict == Pass }))
 }
 
-func (r *releaseReport) stepsOfChange() []releaseStep {
-	return slices.DeleteFunc(slices.Clone(r.Steps), func(s releaseStep) bool { return !s.isOfChange() })
+func (r *Report) stepsOfChange() []Step {
+	return slices.DeleteFunc(slices.Clone(r.Steps), func(s Step) bool { return !s.isOfChange() })
 }
 
 // MainSteps returns the steps of the change that have a finding, and the longest ones, preferring those with a lock.
-func (r *releaseReport) MainSteps() []releaseStep {
+func (r *Report) MainSteps() []Step {
 	steps := r.stepsOfChange()
-	if slices.ContainsFunc(steps, func(s releaseStep) bool { return s.Lock != nil }) { // omits a tool's catalog queries
-		steps = slices.DeleteFunc(steps, func(s releaseStep) bool {
+	if slices.ContainsFunc(steps, func(s Step) bool { return s.Lock != nil }) { // omits a tool's catalog queries
+		steps = slices.DeleteFunc(steps, func(s Step) bool {
 			isQuery := strings.HasPrefix(strings.ToUpper(s.Name()), "SELECT") || strings.HasPrefix(strings.ToUpper(s.Name()), "SHOW")
 			return isQuery && s.Lock == nil && s.Verdict == nil && value(s.Duration) < notableMilliseconds
 		})
 	}
-	longest := slices.SortedStableFunc(slices.Values(steps), func(a, b releaseStep) int {
+	longest := slices.SortedStableFunc(slices.Values(steps), func(a, b Step) int {
 		return cmp.Or(cmp.Compare(value(b.Held), value(a.Held)), cmp.Compare(value(b.Duration), value(a.Duration)))
 	})[:min(len(steps), longestSteps)]
 
-	return slices.DeleteFunc(steps, func(s releaseStep) bool {
+	return slices.DeleteFunc(steps, func(s Step) bool {
 		hasFinding := s.Verdict != nil || s.Detail != nil && r.Kind != kindRelease
 		return !hasFinding && !slices.Contains(longest, s)
 	})
 }
 
 // OmittedSteps returns the number of steps that MainSteps leaves out.
-func (r *releaseReport) OmittedSteps() int { return len(r.stepsOfChange()) - len(r.MainSteps()) }
+func (r *Report) OmittedSteps() int { return len(r.stepsOfChange()) - len(r.MainSteps()) }
 
 // junitSuite holds the test cases of the steps. The counts include the verdict.
 type junitSuite struct {
@@ -128,14 +131,14 @@ type junitSuite struct {
 }
 
 type junitCase struct {
-	releaseStep
+	Step
 	UniqueName string // CI systems merge cases that have the same name
 }
 
 // Suite returns the report as a JUnit test suite.
-func (r *releaseReport) Suite() junitSuite {
+func (r *Report) Suite() junitSuite {
 	suite, taken := junitSuite{Tests: 1}, map[string]bool{"verdict": true}
-	if r.Verdict == verdictFail {
+	if r.Verdict == Fail {
 		suite.Failures++
 	}
 
@@ -149,9 +152,33 @@ func (r *releaseReport) Suite() junitSuite {
 		}
 		taken[name] = true
 		suite.Tests, suite.Cases = suite.Tests+1, append(suite.Cases, junitCase{s, name})
-		if value(s.Verdict) == verdictFail {
+		if value(s.Verdict) == Fail {
 			suite.Failures++
 		}
 	}
 	return suite
+}
+
+// NewStatements returns the new statements that have a finding or a note, except the one in the diagnosis.
+func (r *Report) NewStatements() []Step {
+	return slices.DeleteFunc(r.stepsOf(phaseQuery), r.isExplained)
+}
+
+// Label returns a new statement's verdict, or "note" for one that passes.
+func (s Step) Label() string {
+	if value(s.Verdict) == Pass {
+		return "note"
+	}
+	return value(s.Verdict)
+}
+
+// Lines returns the lines of a step's detail.
+func (s Step) Lines() []string { return strings.Split(value(s.Detail), "\n") }
+
+// fixOf returns the SQL in a line of a new statement's detail, or "" if the line is not its fix.
+func fixOf(line string) string {
+	if sql, found := strings.CutPrefix(line, "fix: "); found {
+		return sql
+	}
+	return ""
 }

@@ -1,4 +1,4 @@
-package client
+package testreport
 
 import (
 	"cmp"
@@ -21,7 +21,7 @@ const (
 )
 
 // splitReason fills in the parts of the reason. The reason of an error that prevented the test has no parts.
-func (r *releaseReport) splitReason() {
+func (r *Report) splitReason() {
 	r.Summary = r.Reason
 	if r.Kind == "" {
 		return
@@ -30,7 +30,7 @@ func (r *releaseReport) splitReason() {
 	summary, rest, _ := strings.Cut(r.Reason, ". ")
 	r.Summary = strings.TrimSuffix(summary, ".")
 	rest = " " + rest
-	if i := strings.LastIndex(rest, nextLabel); i >= 0 && r.Verdict != verdictPass {
+	if i := strings.LastIndex(rest, nextLabel); i >= 0 && r.Verdict != Pass {
 		r.Next = rest[i+len(nextLabel):]
 		rest = rest[:i]
 	}
@@ -44,14 +44,14 @@ func (r *releaseReport) splitReason() {
 
 // diagnosis is what a reader needs first: the statement at fault, the evidence, and the fix.
 type diagnosis struct {
-	Step     *releaseStep // may be nil
+	Step     *Step // may be nil
 	Evidence []string
 	Next     string
-	Script   *releaseStep // the advice with safer statements; may be nil
+	Script   *Step // the advice with safer statements; may be nil
 }
 
 // Diagnosis explains the verdict.
-func (r *releaseReport) Diagnosis() diagnosis {
+func (r *Report) Diagnosis() diagnosis {
 	d := diagnosis{Step: r.citedStep(), Next: r.Next}
 	switch {
 	case d.Step != nil && d.Step.Phase == phaseQuery:
@@ -80,7 +80,7 @@ func (r *releaseReport) Diagnosis() diagnosis {
 }
 
 // citedStep returns the step of the change, or the new statement, with which the cause begins.
-func (r *releaseReport) citedStep() *releaseStep {
+func (r *Report) citedStep() *Step {
 	for i, s := range r.Steps {
 		isCited := strings.HasPrefix(r.Cause, s.Name()+" ") || strings.HasPrefix(r.Cause, s.Name()+": ")
 		if isCited && s.Statement != nil && s.Verdict != nil && s.Phase != phaseStatement {
@@ -91,11 +91,11 @@ func (r *releaseReport) citedStep() *releaseStep {
 }
 
 // onlyChange returns the step that has broken a statement of the application, if no other can have done it.
-func (r *releaseReport) onlyChange() *releaseStep {
-	isChange := func(s releaseStep) bool {
+func (r *Report) onlyChange() *Step {
+	isChange := func(s Step) bool {
 		return s.isOfChange() && s.Statement != nil && lexer.TransactionControl(*s.Statement) == lexer.NoControl && !s.isSetting()
 	}
-	isCited := func(s releaseStep) bool { return s.Phase == phaseStatement && strings.HasPrefix(r.Cause, s.Name()) }
+	isCited := func(s Step) bool { return s.Phase == phaseStatement && strings.HasPrefix(r.Cause, s.Name()) }
 
 	i := slices.IndexFunc(r.Steps, isChange)
 	if i < 0 || slices.ContainsFunc(r.Steps[i+1:], isChange) || !slices.ContainsFunc(r.Steps, isCited) {
@@ -105,7 +105,7 @@ func (r *releaseReport) onlyChange() *releaseStep {
 }
 
 // isExplained reports whether the diagnosis already says what a step says.
-func (r *releaseReport) isExplained(s releaseStep) bool {
+func (r *Report) isExplained(s Step) bool {
 	if cited := r.citedStep(); cited != nil && *cited == s {
 		return true
 	}
@@ -114,7 +114,7 @@ func (r *releaseReport) isExplained(s releaseStep) bool {
 }
 
 // locateSteps sets the file and the line of the steps that a report can point to.
-func (r *releaseReport) locateSteps(plan *migrations.Plan) {
+func (r *Report) locateSteps(plan *migrations.Plan) {
 	r.splitReason()
 	atFault := r.Diagnosis().Step
 	earlier := map[string]int{}
@@ -141,11 +141,11 @@ func (r *releaseReport) locateSteps(plan *migrations.Plan) {
 	}
 }
 
-// locateQueries sets the file and the line of the new statements. The steps list them in the order of Queries.
-func (r *releaseReport) locateQueries(file string) {
+// LocateQueries sets the file and the line of the new statements. The steps list them in the order of Queries.
+func (r *Report) LocateQueries(file string) {
 	remaining := slices.Clone(r.Queries)
 	for i, s := range r.Steps {
-		found := slices.IndexFunc(remaining, func(q newStatement) bool {
+		found := slices.IndexFunc(remaining, func(q Query) bool {
 			return s.Phase == phaseQuery && q.Verdict == value(s.Verdict) && lexer.Fold(q.Statement, maxNameLength) == s.Name()
 		})
 		if found >= 0 && value(remaining[found].Line) > 0 {
@@ -166,7 +166,7 @@ func relativePath(path string) string {
 }
 
 // Place returns the step's file and line, or "".
-func (s releaseStep) Place() string {
+func (s Step) Place() string {
 	if s.File == "" {
 		return ""
 	}
@@ -183,9 +183,9 @@ var (
 )
 
 // Annotations returns GitHub's workflow commands for the verdict, and for the other findings that have a line.
-func (r *releaseReport) Annotations() (commands []string) {
-	add := func(verdict string, s releaseStep, title, message string) {
-		level := map[string]string{verdictFail: "error", verdictUnknown: "warning"}[verdict]
+func (r *Report) Annotations() (commands []string) {
+	add := func(verdict string, s Step, title, message string) {
+		level := map[string]string{Fail: "error", Unknown: "warning"}[verdict]
 		if level == "" || len(commands) == maxAnnotations {
 			return
 		}
@@ -199,7 +199,7 @@ func (r *releaseReport) Annotations() (commands []string) {
 
 	d := r.Diagnosis()
 	if r.Kind == "" {
-		add(r.Verdict, releaseStep{}, r.Verdict, r.Reason)
+		add(r.Verdict, Step{}, r.Verdict, r.Reason)
 	} else {
 		message := strings.TrimSpace(strings.Join(append(d.Evidence, d.Next), "\n"))
 		add(r.Verdict, value(d.Step), r.Verdict+": "+r.Summary, cmp.Or(message, r.Reason))

@@ -1,39 +1,58 @@
-package client
+package testreport
 
 import (
 	"encoding/json"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"foreshadow/agent/rehearsal/migrations"
 )
 
-func printed(t *testing.T, r *releaseReport, format string) string {
+func printed(t *testing.T, r *Report, format string) string {
 	t.Helper()
 	var out strings.Builder
-	if err := r.print(&out, format); err != nil {
+	if err := r.Print(&out, format, 0); err != nil {
 		t.Fatal(err)
 	}
 	return out.String()
 }
 
+func readPlan(t *testing.T, files map[string]string) *migrations.Plan {
+	t.Helper()
+	dir := t.TempDir()
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	plan, err := migrations.Read(migrations.Options{Path: dir, Tool: "plain"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return plan
+}
+
 // blockingReport is about the second of two equal statements in different files. It returns the directory of the files.
-func blockingReport(t *testing.T) (r *releaseReport, dir string) {
+func blockingReport(t *testing.T) (r *Report, dir string) {
 	t.Helper()
 	const statement = "ALTER TABLE orders\n  ALTER id TYPE bigint"
 	const evidence = "blocks reads and writes, holding ACCESS EXCLUSIVE on public.orders for 3.1 s (blocked calls: 47)"
-	r = &releaseReport{Kind: kindRelease, Verdict: verdictFail,
+	r = &Report{Kind: kindRelease, Verdict: Fail,
 		Reason: "the migration blocks the application. Cause: ALTER TABLE orders ALTER id TYPE bigint " + evidence +
 			". Next: " + seeSaferStatements,
-		Steps: []releaseStep{
+		Steps: []Step{
 			{Phase: phaseMigration, Statement: new(statement), Duration: new(5.0)},
-			{Phase: phaseMigration, Statement: new(statement), Duration: new(3100.0), Verdict: new(verdictFail), Detail: new(evidence)},
+			{Phase: phaseMigration, Statement: new(statement), Duration: new(3100.0), Verdict: new(Fail), Detail: new(evidence)},
 			{Phase: phaseAdvice, Detail: new("Use these statements instead:"), Statement: new(strings.Repeat("CALL b;\n", 500) + "END;")},
 			{Phase: phaseDetail, Detail: new("judged 3 of 3 statements")},
 		}}
-	r.locateSteps(readPlan(t, testCommand{Tool: "plain"}, map[string]string{"1.sql": statement, "2,a.sql": "-- again\n\n" + statement + ";"}))
+	r.locateSteps(readPlan(t, map[string]string{"1.sql": statement, "2,a.sql": "-- again\n\n" + statement + ";"}))
 	return r, filepath.Dir(r.Steps[1].File)
 }
 
@@ -83,20 +102,20 @@ func TestAnnotationNamesTheLineAndStaysOneCommand(t *testing.T) {
 
 func TestJSONHasTheReasonAndItsParts(t *testing.T) {
 	t.Parallel()
-	for reason, want := range map[string]releaseReport{
-		"it ends. Cause: a.b: no. Next: Do this. And that.": {Verdict: verdictFail, Summary: "it ends", Cause: "a.b: no.",
+	for reason, want := range map[string]Report{
+		"it ends. Cause: a.b: no. Next: Do this. And that.": {Verdict: Fail, Summary: "it ends", Cause: "a.b: no.",
 			Next: "Do this. And that."},
-		"it holds 1.5 s. Not checked: a. Next: b.": {Verdict: verdictPass, Summary: "it holds 1.5 s", Caveats: "Not checked: a. Next: b."},
-		"all is well.": {Verdict: verdictPass, Summary: "all is well"},
+		"it holds 1.5 s. Not checked: a. Next: b.": {Verdict: Pass, Summary: "it holds 1.5 s", Caveats: "Not checked: a. Next: b."},
+		"all is well.": {Verdict: Pass, Summary: "all is well"},
 	} {
 		want.Kind = kindRelease
 		want.Reason = reason
-		var got releaseReport
-		text := printed(t, &releaseReport{Kind: want.Kind, Verdict: want.Verdict, Reason: reason}, "json")
+		var got Report
+		text := printed(t, &Report{Kind: want.Kind, Verdict: want.Verdict, Reason: reason}, "json")
 		if err := json.Unmarshal([]byte(text), &got); err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(want, got, cmp.AllowUnexported(releaseReport{})); diff != "" {
+		if diff := cmp.Diff(want, got, cmp.AllowUnexported(Report{})); diff != "" {
 			t.Errorf("report (-want +got):\n%s", diff)
 		}
 	}
@@ -106,10 +125,10 @@ func TestBrokenStatementPointsToAChangeOnlyIfThereIsNoOther(t *testing.T) {
 	t.Parallel()
 	const rename = "ALTER TABLE a RENAME b TO c"
 	for other, wantsPlace := range map[string]bool{"SET lock_timeout = 100": true, "DROP TABLE d": false} {
-		r := &releaseReport{Kind: kindRelease, Verdict: verdictFail, Reason: "it breaks. Cause: SELECT b FROM a fails afterward.",
-			Steps: []releaseStep{{Phase: phaseMigration, Statement: new(other)}, {Phase: phaseMigration, Statement: new(rename)},
-				{Phase: phaseStatement, Statement: new("SELECT b FROM a"), Verdict: new(verdictFail), Detail: new("fails afterward")}}}
-		r.locateSteps(readPlan(t, testCommand{Tool: "plain"}, map[string]string{"1.sql": other + ";\n" + rename}))
+		r := &Report{Kind: kindRelease, Verdict: Fail, Reason: "it breaks. Cause: SELECT b FROM a fails afterward.",
+			Steps: []Step{{Phase: phaseMigration, Statement: new(other)}, {Phase: phaseMigration, Statement: new(rename)},
+				{Phase: phaseStatement, Statement: new("SELECT b FROM a"), Verdict: new(Fail), Detail: new("fails afterward")}}}
+		r.locateSteps(readPlan(t, map[string]string{"1.sql": other + ";\n" + rename}))
 
 		got := printed(t, r, "text")
 		if strings.Contains(got, "1.sql:2\n   | "+rename) != wantsPlace || strings.Count(got, "fails afterward") != 1 {
@@ -120,10 +139,10 @@ func TestBrokenStatementPointsToAChangeOnlyIfThereIsNoOther(t *testing.T) {
 
 func TestNewStatementHasTheLineOfItsFile(t *testing.T) {
 	t.Parallel()
-	r := &releaseReport{Kind: kindRelease, Verdict: verdictFail, Reason: "it reads too much. Cause: TABLE a scans a.",
-		Steps:   []releaseStep{{Phase: phaseQuery, Statement: new("TABLE a"), Verdict: new(verdictFail), Detail: new("it scans a\nfix: b;")}},
-		Queries: []newStatement{{Statement: "TABLE\n  a", Verdict: verdictFail, Line: new(int64(7))}}}
-	r.locateQueries("new.sql")
+	r := &Report{Kind: kindRelease, Verdict: Fail, Reason: "it reads too much. Cause: TABLE a scans a.",
+		Steps:   []Step{{Phase: phaseQuery, Statement: new("TABLE a"), Verdict: new(Fail), Detail: new("it scans a\nfix: b;")}},
+		Queries: []Query{{Statement: "TABLE\n  a", Verdict: Fail, Line: new(int64(7))}}}
+	r.LocateQueries("new.sql")
 	want := "fail: it reads too much\n  --> new.sql:7\n   | TABLE a\n  Cause: it scans a\n    fix: b;\n"
 	if got := printed(t, r, "text"); got != want {
 		t.Errorf("report = %q, want %q", got, want)
@@ -132,7 +151,7 @@ func TestNewStatementHasTheLineOfItsFile(t *testing.T) {
 
 func TestLinesFitTheTerminal(t *testing.T) {
 	t.Parallel()
-	r := releaseReport{width: 24}
+	r := Report{width: 24}
 	if got, want := r.Line("  Next: ", "Commit after this statement, and retry."), "  Next: Commit after\n    this statement, and\n    retry."; got != want {
 		t.Errorf("lines = %q, want %q", got, want)
 	}

@@ -1,4 +1,4 @@
-package client
+package testreport
 
 import (
 	"encoding/xml"
@@ -10,10 +10,10 @@ import (
 func TestMarkdownKeepsNamesPlain(t *testing.T) {
 	t.Parallel()
 	plain, ticks, lock := `DROP TABLE "<b> a|b"`, "DROP TABLE \"`<b>\\|\"", "SHARE on [a](b)|*c*"
-	r := releaseReport{Verdict: "fail", Reason: "<b>\n# &lt;", Steps: []releaseStep{{Statement: &plain, Lock: &lock},
+	r := Report{Verdict: "fail", Reason: "<b>\n# &lt;", Steps: []Step{{Statement: &plain, Lock: &lock},
 		{Statement: &ticks, Detail: &plain}}}
 	var out strings.Builder
-	if err := r.print(&out, "markdown"); err != nil {
+	if err := r.Print(&out, "markdown", 0); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{`**fail**: \<b\> \# \&lt;` + "\n", "| `DROP TABLE \"<b> a\\|b\"` |",
@@ -24,27 +24,14 @@ func TestMarkdownKeepsNamesPlain(t *testing.T) {
 	}
 }
 
-func TestUpgradeAndSettingsFlagsAreQuoted(t *testing.T) {
-	t.Parallel()
-	for want, c := range map[string]testCommand{
-		`TEST UPGRADE TO 18 ON "next" WITH ("mode" = 'copy')`:          {Upgrade: 18, With: map[string]string{"mode": "copy"}},
-		`TEST SETTINGS ("jit" = 'off', "x""" = 'a'') ON y') ON "next"`: {Set: map[string]string{"jit": "off", `x"`: "a') ON y"}},
-	} {
-		c.Instance = "next"
-		if got := c.change(); got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
-	}
-}
-
 func TestJUnitReportCountsVerdictsAndEscapesText(t *testing.T) {
 	t.Parallel()
 	const awkward = "<a> & \"b\"\n]]>"
 	for verdict, want := range map[string][2]int{"pass": {1, 0}, "fail": {2, 0}, "unknown": {1, 1}} {
-		r := releaseReport{Instance: awkward, Verdict: verdict, Reason: awkward + "\x00",
-			Steps: []releaseStep{{Phase: "stop", Duration: new(1500.0)},
+		r := Report{Instance: awkward, Verdict: verdict, Reason: awkward + "\x00",
+			Steps: []Step{{Phase: "stop", Duration: new(1500.0)},
 				{Phase: "migration", Statement: new(awkward), Verdict: new("fail"), Detail: new(awkward)}},
-			Statements: []loadStatement{{Phase: "after", Statement: new(awkward), Note: new(awkward)}}}
+			Statements: []Statement{{Phase: "after", Statement: new(awkward), Note: new(awkward)}}}
 		var out strings.Builder
 		var got struct {
 			Suite struct {
@@ -59,7 +46,7 @@ func TestJUnitReportCountsVerdictsAndEscapesText(t *testing.T) {
 				} `xml:"testcase"`
 			} `xml:"testsuite"`
 		}
-		if err := errors.Join(r.print(&out, "junit"), xml.Unmarshal([]byte(out.String()), &got)); err != nil {
+		if err := errors.Join(r.Print(&out, "junit", 0), xml.Unmarshal([]byte(out.String()), &got)); err != nil {
 			t.Fatalf("parse the JUnit report: %v\n%s", err, &out)
 		}
 
@@ -74,9 +61,9 @@ func TestJUnitReportCountsVerdictsAndEscapesText(t *testing.T) {
 
 func TestLongReportsAreShortenedAndHaveUniqueCases(t *testing.T) {
 	t.Parallel()
-	r := releaseReport{Steps: []releaseStep{{Phase: "migration", Verdict: new("fail")}}}
+	r := Report{Steps: []Step{{Phase: "migration", Verdict: new("fail")}}}
 	for i := range 20 {
-		r.Steps = append(r.Steps, releaseStep{Phase: "migration", Held: new(float64(i))})
+		r.Steps = append(r.Steps, Step{Phase: "migration", Held: new(float64(i))})
 	}
 	if got := r.MainSteps(); len(got) != 9 || got[0] != r.Steps[0] || got[8] != r.Steps[20] {
 		t.Errorf("main steps = %v, want the failed one and the eight longest", got)
@@ -88,10 +75,25 @@ func TestLongReportsAreShortenedAndHaveUniqueCases(t *testing.T) {
 
 func TestLongAdviceFollowsTheSteps(t *testing.T) {
 	t.Parallel()
-	r := releaseReport{Steps: []releaseStep{{Statement: new("DROP a")},
+	r := Report{Steps: []Step{{Statement: new("DROP a")},
 		{Phase: "advice", Detail: new("Use:"), Statement: new(strings.Repeat("CALL b;\n", 30))}}}
 	before, after, _ := strings.Cut(printed(t, &r, "text"), "DROP a")
 	if strings.Contains(before, "CALL") || strings.Count(after, "CALL") != 30 {
 		t.Errorf("report = %q before the step and %q after it, want the whole script after it", before, after)
+	}
+}
+
+func TestMarkdownShowsTheFixOfANewStatementAsCode(t *testing.T) {
+	t.Parallel()
+	step := Step{Phase: phaseQuery, Statement: new("TABLE a_b"), Verdict: new("fail"),
+		Detail: new("it scans a_b\nfix: CREATE INDEX ON a_b (c_d);")}
+	report := Report{Verdict: "fail", Steps: []Step{step}}
+
+	var out strings.Builder
+	if err := report.Print(&out, "markdown", 0); err != nil {
+		t.Fatal(err)
+	}
+	if want := "- it scans a\\_b\n- fix: `CREATE INDEX ON a_b (c_d);`\n"; !strings.Contains(out.String(), want) {
+		t.Errorf("report = %q, want it to contain %q", &out, want)
 	}
 }
