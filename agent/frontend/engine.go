@@ -352,6 +352,15 @@ func redactReport(login engine.Login, p rehearsal.Report) rehearsal.Report {
 	for i := range p.Steps {
 		p.Steps[i].Text, p.Steps[i].Detail = "", ""
 	}
+
+	if p.Timeline != nil {
+		p.Timeline = &rehearsal.Timeline{MaxBlock: p.Timeline.MaxBlock, Events: slices.Clone(p.Timeline.Events)}
+		for i, e := range p.Timeline.Events {
+			if e.Step > 0 && p.Steps[e.Step-1].Lock != e.Mode+" on "+e.Relation { // the steps name only this relation
+				p.Timeline.Events[i].Relation = ""
+			}
+		}
+	}
 	return p
 }
 
@@ -392,6 +401,22 @@ func rehearsalSteps(p rehearsal.Report) (rows [][]any) {
 		rows = append(rows, []any{p.ID, int64(i + 1), s.Phase, nullIfZero(s.Text), nullIfZero(s.Lock), nullIfNegative(s.Duration),
 			nullIfNegative(s.Waited), nullIfNegative(s.Held), nullIfNegative(s.Blocked), nullIfNegative(s.LongestBlock), nullIfNegative(s.Rewritten),
 			nullIfNegative(s.WAL), nullIfZero(s.Verdict), nullIfZero(s.Detail)})
+	}
+	return rows
+}
+
+func rehearsalTimeline(p rehearsal.Report) (rows [][]any) {
+	if p.Timeline == nil {
+		return nil
+	}
+	for _, e := range p.Timeline.Events {
+		var failed, median any
+		if e.Kind == rehearsal.EventLoad {
+			failed = e.Errors
+			median = e.P50
+		}
+		rows = append(rows, []any{p.ID, e.Kind, e.Start, e.End, nullIfZero(int64(e.Step)), nullIfZero(e.Relation),
+			nullIfZero(e.Mode), e.Count, failed, median, e.Max, nullIfZero(p.Timeline.MaxBlock)})
 	}
 	return rows
 }

@@ -99,6 +99,7 @@ func (v Views) of(d *database.Database) map[string]engine.View {
 		"rehearsal_queries":    v.reports(d, rehearsalQueries),
 		"rehearsal_statements": v.reports(d, rehearsalStatements),
 		"rehearsal_steps":      v.reports(d, rehearsalSteps),
+		"rehearsal_timeline":   v.reports(d, rehearsalTimeline),
 		"test_grants":          public(func() [][]any { return v.testGrants(d) }),
 		"masking_rules":        v.o.Masker.Rules(d.Name),
 		"masking_proposal":     v.o.Masker.Proposal(d),

@@ -57,14 +57,15 @@ func TestViewsHideColumnsOfInaccessibleDatabase(t *testing.T) {
 func TestOnlyMembersSeeRowValuesInRehearsals(t *testing.T) {
 	t.Parallel()
 	p := rehearsal.Report{Reason: "secret 1", Steps: []rehearsal.Step{{Text: "secret 2", Detail: "secret 3"}}}
-	for account, want := range map[string]int{"": 0, "data_owner": 3} {
+	p.Timeline = &rehearsal.Timeline{Events: []rehearsal.Event{{Step: 1, Mode: "SHARE", Relation: "secret 4"}}}
+	for account, want := range map[string]int{"": 0, "data_owner": 4} {
 		shown := redactReport(engine.Login{Account: account}, p)
-		all := fmt.Sprint(rehearsalLine(shown), rehearsalSteps(shown))
+		all := fmt.Sprint(rehearsalLine(shown), rehearsalSteps(shown), rehearsalTimeline(shown))
 		if got := strings.Count(all, "secret"); got != want {
 			t.Errorf("account %q sees %d texts, want %d", account, got, want)
 		}
 	}
-	if p.Steps[0].Text == "" {
+	if p.Steps[0].Text == "" || p.Timeline.Events[0].Relation == "" {
 		t.Error("the report itself was changed")
 	}
 }

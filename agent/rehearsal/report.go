@@ -69,6 +69,7 @@ type Report struct {
 	Queries       []Query     `json:"queries,omitempty"`
 	Needs         *Needs      `json:"needs,omitempty"`    // for a release; nil if not measured
 	Fidelity      *Fidelity   `json:"fidelity,omitempty"` // nil if no load ran
+	Timeline      *Timeline   `json:"timeline,omitempty"` // nil if none was recorded
 }
 
 // Needs describes a migration's resource use. Disk figures are bytes of tables, indexes and temporary files.

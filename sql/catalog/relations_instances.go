@@ -245,6 +245,26 @@ var instanceRelations = []Relation{
 		},
 	},
 	{
+		Name: "rehearsal_timeline",
+		Comment: "The load's latency during a migration or a load test, in at most 128 intervals, and the migration's " +
+			"100 longest statements, waits and locks",
+		Columns: []Column{
+			bigint("rehearsal"),
+			text("event").comment("load, statement, wait or lock"),
+			double("start_ms").comment("Since the first event"),
+			double("end_ms"),
+			integer("step").comment("As in rehearsal_steps; NULL for the load"),
+			text("relation").comment("Except for a step's strongest lock, visible only with the step's statement"),
+			text("mode"),
+			bigint("calls").comment("The load's calls that ended in the interval, or the repetitions from start_ms to " +
+				"end_ms"),
+			bigint("errors").comment("The load's calls that failed"),
+			double("p50_ms").comment("The load's median latency; a pending call counts with its time so far"),
+			double("max_ms").comment("The slowest call, or the longest repetition"),
+			double("max_block_ms").comment("The test's parameter max_block"),
+		},
+	},
+	{
 		Name:    "snapshots",
 		Comment: "Database states retained by CREATE SNAPSHOT, on all agents",
 		Columns: []Column{

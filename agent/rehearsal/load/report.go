@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/workload"
@@ -16,6 +17,7 @@ func phaseOf(factor float64) string { return fmt.Sprintf("%.3g x", factor) }
 
 func (t *Trial) judge(p *workload.Report) {
 	t.report.Statements = t.lines(p, "")
+	t.report.Timeline = rehearsal.NewTimeline(Events(p, time.Now()), 0)
 	t.report.Fidelity = t.Projection.Fidelity(p)
 	left, doubt := t.Projection.UnexecutedShare(p), t.report.Fidelity.InconclusiveLoadReason()
 	switch {
@@ -146,6 +148,19 @@ func (t *Trial) lines(p *workload.Report, verdict string) []rehearsal.Statement 
 		t.Projection.unknown*p.Factor)
 	out[0].Note = slices.Concat(n, cost(p.Server), t.Projection.Omissions()).String()
 	return out
+}
+
+// Events returns the intervals of a run for a timeline, with times relative to origin. The run may be nil.
+func Events(run *workload.Report, origin time.Time) (events []rehearsal.Event) {
+	if run == nil {
+		return nil
+	}
+	for _, i := range run.Intervals {
+		events = append(events, rehearsal.Event{Kind: rehearsal.EventLoad, Count: i.Calls, Errors: i.Errors,
+			Start: rehearsal.Milliseconds(i.Start.Sub(origin)), End: rehearsal.Milliseconds(i.End.Sub(origin)),
+			P50: rehearsal.Milliseconds(i.P50), Max: rehearsal.Milliseconds(i.Max)})
+	}
+	return events
 }
 
 func Remarks(s workload.Result) (n rehearsal.Notes) {

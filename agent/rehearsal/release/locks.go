@@ -108,6 +108,7 @@ type lockWatch struct {
 	stalled   map[int]time.Duration
 	wal       map[int]int64
 	delays    []delay
+	spans     spanLog
 	written   rowLocks
 	ddl       ddlLog
 }
@@ -116,7 +117,7 @@ func newLockWatch(conn *pgx.Conn, full int, idle float64, readCPU func(pid uint3
 	return &lockWatch{full: full, idle: idle, readCPU: readCPU, conn: conn, sessions: map[uint32]*watchedSession{},
 		takenBy: map[lockName]int{}, strongest: map[int]*lockTimes{}, blocks: map[string]*blockedCall{},
 		stalled: map[int]time.Duration{}, wal: map[int]int64{}, rewritten: map[int]int64{},
-		holds: map[holdKey]judge.LockHold{}, written: newRowLocks()}
+		holds: map[holdKey]judge.LockHold{}, written: newRowLocks(), spans: spanLog{}}
 }
 
 func (w *lockWatch) start(ctx context.Context) (stop func()) {
@@ -285,6 +286,7 @@ func (w *lockWatch) recordLocks(at time.Time, pid uint32, all []lockRow) {
 
 func (w *lockWatch) recordRelease(s *watchedSession, l *lockTimes) {
 	delete(s.locks, l.lockName)
+	w.recordLockSpans(l)
 	if old := w.strongest[l.step]; old == nil || l.stronger(old) > 0 {
 		w.strongest[l.step] = l
 	}

@@ -67,6 +67,8 @@ func (t *measurement) migrate(ctx context.Context, idle float64) error {
 	t.ddl = locks.ddl.commands
 	t.rowLocks = locks.written
 	t.Holds = locks.finishedHolds()
+	t.migratedAt = time.Now()
+	t.events = locks.events(t.migratedAt)
 	t.Gaps = locks.names.gaps
 	t.Needs = disk.needs(t.Steps, t.runner.ReplayRate())
 	t.timed = script.timed(t.Steps, t.runner.Now().UTC())
@@ -203,6 +205,7 @@ func (m *migration) statement(ctx context.Context, part, tries int) error {
 	begun := time.Now()
 	err := m.send(ctx, p)
 	m.steps[len(m.steps)-1].Duration = rehearsal.Milliseconds(time.Since(begun))
+	m.locks.recordStatement(len(m.steps)-1, begun)
 	m.locks.pollAfterStep(ctx)
 	switch {
 	case err != nil:

@@ -76,6 +76,9 @@ type measurement struct {
 	ddl         []loggedCommand
 	rowLocks    rowLocks
 	callsBefore callCounts // of the primary, at the start of the test
+
+	migratedAt time.Time
+	events     []rehearsal.Event // of the migration, with times relative to migratedAt
 }
 
 // Check validates a request without running it.
@@ -161,6 +164,7 @@ func Run(ctx context.Context, r *rehearsal.Runner, q Request) (*rehearsal.Report
 	report.Source = t.candidate.Source
 	report.Horizon = t.candidate.Horizon
 	report.StartedAt = startedAt
+	report.Timeline = t.timeline()
 	r.SaveTimings(t.timed...)
 	return report, r.Save(report)
 }

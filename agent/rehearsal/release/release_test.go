@@ -87,6 +87,9 @@ func TestReleaseReportsVerdictLockAndRewrite(t *testing.T) {
 			if c.name == "blocks" && !strings.Contains(p.Reason, "(blocked calls: ") {
 				t.Errorf("reason = %q, want the number of blocked calls", p.Reason)
 			}
+			if c.name == "blocks" {
+				checkTimelineOfBlock(t, p.Timeline)
+			}
 
 			for _, s := range p.Steps {
 				t.Logf("%+v", s)
@@ -95,5 +98,29 @@ func TestReleaseReportsVerdictLockAndRewrite(t *testing.T) {
 				t.Logf("%+v", s)
 			}
 		})
+	}
+}
+
+// checkTimelineOfBlock expects a lock of step 1 that lasts through a sleep of 1.5 s in step 2, and stalls the load.
+func checkTimelineOfBlock(t *testing.T, timeline *rehearsal.Timeline) {
+	t.Helper()
+	var lock, sleep, slowest rehearsal.Event
+	for _, e := range timeline.Events {
+		switch {
+		case e.Kind == rehearsal.EventLock && e.Step == 1 && e.Mode == "ACCESS EXCLUSIVE" && e.Relation == "public.orders":
+			lock = e
+		case e.Kind == rehearsal.EventStatement && e.Step == 2:
+			sleep = e
+		case e.Kind == rehearsal.EventLoad && e.Max > slowest.Max:
+			slowest = e
+		}
+	}
+
+	middle := (sleep.Start + sleep.End) / 2
+	if sleep.Max < 1500 || lock.Start > middle || lock.End < middle || timeline.MaxBlock != 500 {
+		t.Errorf("lock = %+v and sleep = %+v, want the lock held during a sleep of 1500 ms", lock, sleep)
+	}
+	if slowest.Max < 1000 || slowest.End < middle {
+		t.Errorf("slowest interval = %+v, want a latency above 1000 ms after %.0f ms", slowest, middle)
 	}
 }

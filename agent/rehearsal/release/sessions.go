@@ -174,6 +174,9 @@ func (s *commandSession) End(ctx context.Context) {
 	}
 	s.log.mu.Unlock()
 
+	if s.ran {
+		s.log.locks.recordStatement(s.last.index, s.begun)
+	}
 	s.begun = time.Time{}
 	if s.precise {
 		s.log.locks.pollAfterStep(ctx)

@@ -49,6 +49,7 @@ type run struct {
 	start   time.Time
 	queue   chan call
 	tallies []*tally
+	log     *intervalLog
 
 	intended, dropped atomic.Int64
 	ended             atomic.Bool // calls that are still pending count as unfinished
@@ -82,6 +83,7 @@ func (l *load) run(ctx context.Context, factor float64, duration time.Duration) 
 
 	before := l.counters()
 	r.start = time.Now()
+	r.log = newIntervalLog(r.start)
 	watched := make(chan []Lock, 1)
 	go func() { watched <- r.watch(duration) }()
 	var working sync.WaitGroup
@@ -149,6 +151,7 @@ func (r *run) serve(s *session) {
 		if r.ended.Load() {
 			for _, i := range u.statements {
 				r.tallies[i].cut(time.Since(due))
+				r.log.add(due, time.Now(), false)
 			}
 			continue
 		}
@@ -192,11 +195,13 @@ func (r *run) transact(s *session, u unit, d draw, due time.Time) {
 		}
 
 		now := time.Now()
-		if state != "" && r.ended.Load() {
+		isCut := state != "" && r.ended.Load()
+		if isCut {
 			r.tallies[i].cut(now.Sub(due))
 		} else {
 			r.tallies[i].add(now.Sub(due), rows, state)
 		}
+		r.log.add(due, now, state != "" && !isCut)
 		due = now
 	}
 	if failed != "" && u.group && !s.conn.IsClosed() {
@@ -209,7 +214,7 @@ func (r *run) transact(s *session, u unit, d draw, due time.Time) {
 
 func (r *run) report(factor float64, duration, elapsed time.Duration) *Report {
 	out := &Report{Factor: factor, Duration: duration, Intended: r.intended.Load(), Dropped: r.dropped.Load(),
-		Skipped: r.l.skipped}
+		Skipped: r.l.skipped, Intervals: r.log.intervals()}
 	var all histogram
 	for _, i := range r.l.busiest {
 		t, recipe := r.tallies[i], r.l.recipes[i]

@@ -112,6 +112,7 @@ type Report struct {
 	P50, P95, P99                                time.Duration // of all calls
 	Statements                                   []Result
 	Skipped                                      []Skipped
+	Intervals                                    []Interval
 	Breach                                       *Breach // nil if Options.Goal was met
 	Server                                       Server
 }
