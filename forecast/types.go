@@ -101,6 +101,21 @@ type Limit struct {
 	Basis         Basis
 }
 
+// Units of a limit on the partitions of a key that holds times.
+const (
+	UnitTimestamp = "seconds since 1970" // the key is a date or a timestamp
+	UnitUnixTime  = "Unix time"          // the key is an integer, in seconds or fractions of them
+)
+
+// MaxTime returns the limit's maximum as a time, if it is one.
+func (l Limit) MaxTime() (_ time.Time, ok bool) {
+	seconds := l.Max
+	if l.Unit == UnitUnixTime {
+		seconds /= float64(Ticks(l.Max, l.Max))
+	}
+	return time.Unix(int64(seconds), 0).UTC(), Finite(seconds) && (l.Unit == UnitTimestamp || l.Unit == UnitUnixTime)
+}
+
 // Quantiles are the 10th, 50th and 90th percentiles of a forecast.
 type Quantiles struct{ P10, P50, P90 float64 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"foreshadow/forecast"
 	"foreshadow/forecast/chart"
 	"foreshadow/sql/lexer"
 	"foreshadow/sql/quote"
@@ -23,7 +24,8 @@ var templateFuncs = template.FuncMap{
 	"cut": truncate, "fold": lexer.Fold, "pretty": pretty, "spoken": humanize, "lower": strings.ToLower, "float": float,
 	"measured": measured, "exact": exact, "inunit": inUnit, "count": count, "percent": percent, "used": used,
 	"time": formatTime, "days": daysUntil, "list": func(items ...string) []string { return items },
-	"plotted": func(p *chart.Plot, id, title, summary string) plotted { return plotted{p, id, title, summary} },
+	"partitionsEnd": partitionsEnd,
+	"plotted":       func(p *chart.Plot, id, title, summary string) plotted { return plotted{p, id, title, summary} },
 }
 
 // plotted is a chart with its title and text summary.
@@ -134,6 +136,14 @@ func used(unit, current, greatest string) string {
 		return text
 	}
 	return text + " of " + inUnit(unit, greatest)
+}
+
+// partitionsEnd formats the date on which a table's partitions by time end. It returns "" for other limits.
+func partitionsEnd(unit, greatest string) string {
+	if end, ok := (forecast.Limit{Unit: unit, Max: float(greatest)}).MaxTime(); ok {
+		return end.Format("2 Jan 2006")
+	}
+	return ""
 }
 
 // humanize turns a name such as integer_key into words.

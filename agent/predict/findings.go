@@ -118,6 +118,31 @@ func fastestGrowing(tables []table) (all []TableGrowth) {
 	return all
 }
 
+// wholeTables returns the tables with partitioned tables in place of their partitions, which grow only for a while.
+func (v *volumes) wholeTables() (all []table) {
+	isPartition := make([]bool, len(v.tables))
+	for _, g := range v.groups {
+		if g.relation == total || v.nested(&g) || isPartition[g.members[0]] {
+			continue
+		}
+		whole := g.table
+		for _, i := range g.members {
+			isPartition[i] = true
+			whole.heap.now += v.tables[i].heap.now
+			whole.index.now += v.tables[i].index.now
+			whole.toast.now += v.tables[i].toast.now
+		}
+		all = append(all, whole)
+	}
+
+	for i, t := range v.tables {
+		if !isPartition[i] {
+			all = append(all, t)
+		}
+	}
+	return all
+}
+
 // Findings forecasts limits with the same models as a run, and checks the database.
 func (s Survey) Findings(ctx context.Context, db *conninfo.Reader, o findings.Options) (result SurveyResult, err error) {
 	in := &inputs{samples: samples{at: s.At, series: s.Series, readings: s.History}}
@@ -156,7 +181,7 @@ func (s Survey) Findings(ctx context.Context, db *conninfo.Reader, o findings.Op
 	input := r.findingsInput(ctx, b, found, o)
 	input.Track = s.History.add
 	return SurveyResult{List: findings.Find(ctx, db, input), Limits: found, UnknownGrowth: input.UnknownGrowth,
-		Growth: fastestGrowing(in.volumes.tables), Charts: b.charts}, nil
+		Growth: fastestGrowing(in.volumes.wholeTables()), Charts: b.charts}, nil
 }
 
 // lines returns a chart of the last year, and of the forecast until a month after a date.

@@ -75,7 +75,7 @@ func (b *bounds) keys(ctx context.Context) error {
 		case series.KeyLast:
 			err = b.ownKey(object)
 		case series.KeyPartitionUntil:
-			b.timePartition(id, object, "seconds since 1970", 1)
+			b.timePartition(id, object, forecast.UnitTimestamp, 1)
 		case series.KeyPartitionEnd:
 			err = b.keyPartition(object)
 		}

@@ -102,7 +102,7 @@ func (b *bounds) keyPartition(object string) (err error) {
 	}
 	isTimed := func(r forecast.PartitionRange) bool { return r.Timed && r.Parent+"."+r.Key == object }
 	if ticks := forecast.Ticks(end, end); ticks > 0 && slices.ContainsFunc(b.volumes.ranges, isTimed) {
-		b.timePartition(id, object, "ids", float64(ticks))
+		b.timePartition(id, object, forecast.UnitUnixTime, float64(ticks))
 		return nil
 	}
 

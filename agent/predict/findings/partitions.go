@@ -72,7 +72,8 @@ func PartitionOutlook(ctx context.Context, db *conninfo.Reader, key string, peri
 
 func explainPartitions(ctx context.Context, f *finder, l forecast.Limit) error {
 	days := l.P10.Sub(f.At).Hours() / 24
-	found, err := query[partitions](ctx, f.db, script("excluded", "partitions"), l.Object, l.Unit != "ids", days, l.Current, 0)
+	isTimestamp := l.Unit != "ids" && l.Unit != forecast.UnitUnixTime
+	found, err := query[partitions](ctx, f.db, script("excluded", "partitions"), l.Object, isTimestamp, days, l.Current, 0)
 
 	for _, p := range found {
 		if p.State, err = f.readFingerprint(ctx, p.Last); err != nil {

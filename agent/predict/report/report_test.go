@@ -418,6 +418,9 @@ func unixTimes(t *testing.T, d *database) {
 	if got := r.Findings[1].Median.Sub(r.At).Hours() / 24; math.Abs(got-90) > 9 {
 		t.Errorf("the key runs out in %.0f days, want 90", got)
 	}
+	if g := r.Growth; len(g) != 1 || g[0].Table != "public.runs" || math.Abs(g[0].Monthly/g[0].Bytes-0.2) > 0.05 {
+		t.Errorf("growing tables = %+v, want only public.runs, with a fifth of its size in a month", g)
+	}
 	d.psql(t, r.Findings[0].Fix)
 	d.expect(t, "sequence public.runs.id")
 }

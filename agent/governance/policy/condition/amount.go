@@ -5,6 +5,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"time"
 
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
@@ -154,7 +155,9 @@ func parseAmount(text, unit string) (float64, error) {
 // describeLimit describes a limit and its current value.
 func describeLimit(l forecast.Limit) string {
 	text := "limit " + amount(l.Max, l.Unit)
-	if !math.IsNaN(l.Current) {
+	if end, ok := l.MaxTime(); ok {
+		text = "partitions until " + end.Format(time.DateOnly)
+	} else if !math.IsNaN(l.Current) {
 		text = "now " + amount(l.Current, l.Unit) + ", " + text
 	}
 	if l.Note != "" {
