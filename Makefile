@@ -56,7 +56,7 @@ dist: setup ## build a release's packages, clients, image and chart into dist/; 
 setup:
 	@scripts/setup
 
-# Regenerates docs/report.png, the README's picture.
+# Regenerates docs/report.png and docs/verdict.png, the README's pictures.
 picture: setup build
 	@scripts/console/run --picture
 

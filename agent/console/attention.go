@@ -36,7 +36,7 @@ func (v *view) Attention(capture, found answer, limits list) *attention {
 	a.addCapture(capture.First(), gaps)
 	a.addFindings(found)
 	a.addResources(resources, found)
-	a.addFailedTests(tests, v.Now, pageURL(v.Database, "instances")+"#rehearsals")
+	a.addFailedTests(tests, v.Now, pageURL(v.Database, "tests/"))
 	for _, r := range waiting.Rows[:min(maxListed, len(waiting.Rows))] {
 		expires := formatTime("2 Jan 15:04 MST", r["expires_at"])
 		a.add("waiting", pageURL(v.Database, "requests/"+r["request_id"]), "Request %s (%s %s) needs approval by %s before %s.",
@@ -124,14 +124,15 @@ func (a *attention) addResources(resources, found answer) {
 	}
 }
 
-// addFailedTests expects the newest tests first.
+// addFailedTests expects the newest tests first. A test's number completes url.
 func (a *attention) addFailedTests(tests answer, now time.Time, url string) {
 	decided := map[string]bool{} // by kind
 	for _, test := range tests.Rows {
 		kind, verdict := test["kind"], test["verdict"]
 		started, _ := parseTime(test["started_at"])
 		if verdict == "fail" && !decided[kind] && now.Sub(started) < failedTestWindow {
-			a.add(verdict, url, "Test %s (%s) failed on instance %s.", test["rehearsal"], kind, test["instance"])
+			a.add(verdict, url+test["rehearsal"], "Test %s (%s) failed on instance %s.",
+				test["rehearsal"], kind, test["instance"])
 		}
 		decided[kind] = decided[kind] || verdict == "pass" || verdict == "fail"
 	}

@@ -160,7 +160,7 @@ func TestPagesShowTheirContentsInOrder(t *testing.T) {
 		}
 	}
 
-	expect("?find=x", "Limits by days left")
+	expect("?find=x", "Limits by days left", "partitions until 1 Feb 2027", "partitions until 1 Mar 2027")
 	expect("", "Needs attention", "Not examined", "Latest verdicts", "1 critical", "Key runs out.", `<svg class="plot wide"`, `class="capacity"`, "<summary>Fix",
 		"SELECT fix FROM", "Limits by days left")
 	expect("fleet", "on agent a", "Critical", "Primary", "20 s behind", "on agent b", "unknown", "not reporting",
@@ -168,6 +168,8 @@ func TestPagesShowTheirContentsInOrder(t *testing.T) {
 	expect("tables", "Growth", "+27 %", "6.2 MB")
 	expect("series", "Query ID -18", "25 %", "<code>&#34;a&#39;&amp;&lt;script", "75 %", "6 ms")
 	expect("requests/17", "What is being approved", "rows: about 12", "APPROVE REQUEST 17", "<details><summary>Full plan")
+	expect("instances", `href="/db/shop/tests/1"`)
+	expect("tests/1", "it blocks", "Cause", "max_block 1 s", "holds SHARE on", "Failed calls: 1 of 9", "Index Scan", "took 1.5 s")
 	expect("instances/x", "matches the projection", "Latest test", "<dl>", "<details><summary>Checks (31)")
 	f.answers["verdict"][1][2] = "2"
 	expect("instances/x", "differs from the projection", "2 of 5")

@@ -127,7 +127,8 @@ func (s *Server) show(p page) http.HandlerFunc {
 		}
 		defer func() { _ = conn.Close() }()
 
-		v := &view{reader: &reader{ctx: ctx, session: conn}, request: r, Database: database, Now: time.Now().UTC()}
+		v := &view{reader: &reader{ctx: ctx, session: conn, database: database}, request: r, Database: database,
+			Now: time.Now().UTC()}
 		around.Data, around.Notices = v, func() []*sqlerr.Error { return v.notices }
 		if p.data != nil {
 			around.Data, err = p.data(v)

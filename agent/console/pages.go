@@ -28,6 +28,7 @@ var pages = map[string]page{
 	"GET /db/{database}/requests/{id}":    {"request", requestPage},
 	"GET /db/{database}/instances":        {"instances", nil},
 	"GET /db/{database}/instances/{name}": {"instance", instancePage},
+	"GET /db/{database}/tests/{id}":       {"test", testPage},
 	"GET /db/{database}/risk":             {"risk", riskPage},
 	"POST /db/{database}/risk":            {"risk", riskPage},
 	"GET /db/{database}/audit":            {"audit", nil},

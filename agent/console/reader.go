@@ -20,9 +20,10 @@ var queries embed.FS
 
 // reader runs the console's queries in an engine session.
 type reader struct {
-	ctx     context.Context // the request's context
-	session session.Session
-	notices []*sqlerr.Error // deduplicated, from all queries
+	ctx      context.Context // the request's context
+	session  session.Session
+	database string
+	notices  []*sqlerr.Error // deduplicated, from all queries
 }
 
 // settings apply to every console session.
@@ -34,9 +35,10 @@ type row map[string]string
 
 // answer is a query's rows or error, with its SQL for pasting into psql.
 type answer struct {
-	Rows  []row
-	SQL   string
-	Error *sqlerr.Error
+	Rows     []row
+	SQL      string
+	Database string // for links
+	Error    *sqlerr.Error
 	// Incomplete is true if the query raised a notice, which the page frame shows.
 	Incomplete bool
 }
@@ -56,7 +58,7 @@ func (r *reader) Read(name string, args ...any) answer {
 		panic(err) // names are constants in this package and its templates
 	}
 	sql := strings.TrimRight(string(text), "; \n")
-	a := answer{SQL: inlineParams(sql, args) + ";"}
+	a := answer{SQL: inlineParams(sql, args) + ";", Database: r.database}
 	if a.Rows, err = r.run(sql, args); err != nil {
 		a.Error = sqlerr.From(err)
 		_ = r.session.Fail(r.ctx)

@@ -23,5 +23,9 @@ func TestClientWorksWithPreviousRelease(t *testing.T) {
 	}
 	c.env = ciLogin(d)
 	tool := []string{"--", filepath.Join(bin, "psql"), "-Xc", "ALTER TABLE orders ADD note text"}
-	c.expect(t, 0, "pass: ", slices.Concat([]string{"test", "--instance=weekly"}, strings.Split(ciLoadLines, "\n"), tool)...)
+	test := []string{"test", "--instance=weekly", "--html-file=test.html"}
+	c.expect(t, 0, "pass: ", slices.Concat(test, strings.Split(ciLoadLines, "\n"), tool)...)
+	if got, want := readOptional(t, filepath.Join(c.dir, "test.html")), "No timeline was recorded"; !strings.Contains(got, want) {
+		t.Errorf("page = %s, want %q", got, want)
+	}
 }

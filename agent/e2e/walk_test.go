@@ -63,6 +63,7 @@ func TestWalk(t *testing.T) {
 	build(t, d, "CREATE PREDICTIVE INSTANCE next_quarter AT HORIZON '90 days'")
 	checkInstance(t, d)
 	checkReleases(t, d, "next_quarter")
+	checkTestPages(t, d)
 	checkErasureRemovesSpareCopy(t, d)
 	checkLoad(t, d, "next_quarter")
 	checkGovernedRelease(t, d)

@@ -71,6 +71,7 @@ runs:
           [ -z "$INPUT_QUERIES" ] || set -- "$@" "--queries=$INPUT_QUERIES"
           [ -z "$INPUT_COMMAND" ] || set -- "$@" -- sh -ec "$INPUT_COMMAND"
           export FORESHADOW_ANNOTATIONS_FILE="$reports/annotations.txt" # unlike a flag, an earlier client ignores it
+          export FORESHADOW_HTML_FILE="$reports/report.html"
           foreshadow test --markdown-file="$reports/summary.md" --junit-file="$reports/junit.xml" "$@" || status=$?
 
           head -c 1000000 "$reports/summary.md" >>"$GITHUB_STEP_SUMMARY" # GitHub rejects more than 1 MiB

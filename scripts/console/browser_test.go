@@ -24,7 +24,8 @@ var looks = []struct{ name, path string }{
 	{"calls", "/db/shop/chart?series=load.total_calls"}, {"requests", "/db/shop/requests"},
 	{"request-done", "/db/shop/requests/1"}, {"request", "/db/shop/requests/2"}, {"instances", "/db/shop/instances"},
 	{"instance", "/db/shop/instances/next_quarter"}, {"risk", "/db/shop/risk"}, {"audit", "/db/shop/audit"},
-	{"nothing", "/db/shop/requests/4711"},
+	{"partitioned", "/db/shop/chart?series=volume.rows:public.visits"}, {"test", "/db/shop/tests/1"},
+	{"fleet", "/db/shop/fleet"}, {"nothing", "/db/shop/requests/4711"},
 }
 
 const migration = "ALTER TABLE orders ADD COLUMN note text;\nCREATE INDEX ON orders (note);"
@@ -90,6 +91,8 @@ func TestConsole(t *testing.T) {
 	b.do(chromedp.Navigate(base+"/db/shop/risk"), chromedp.SendKeys(chromedp.CSS("#ddl"), migration), chromedp.Click(chromedp.CSS("button.main")),
 		chromedp.WaitVisible(chromedp.CSS(".finding")))
 	b.look("risk-assessed")
+	b.do(chromedp.Navigate("file://"+os.Getenv("CONSOLE_FILE")), chromedp.WaitVisible(chromedp.CSS(".timeline")))
+	b.look("test-file")
 }
 
 // look saves screenshots of a page in both color schemes and widths, and checks one of each.

@@ -40,9 +40,10 @@ type testCommand struct {
 	Connect           string            `help:"Address that the command gets: proxy (a loopback port), direct (the agent's, for containers) or auto." enum:"auto,proxy,direct" default:"auto"`
 	DismissFile       string            `help:"File with the identifiers of statements to leave out of the load, and of accepted findings. The default is .foreshadow-dismiss, if it exists." placeholder:"FILE" type:"path"`
 	With              map[string]string `help:"Parameter of the TEST statement; may be repeated." placeholder:"NAME=VALUE" mapsep:"none"`
-	Format            string            `help:"Report format: text, json, markdown or junit." enum:"text,json,markdown,junit" default:"text"`
+	Format            string            `help:"Report format: text, json, markdown, junit or html." enum:"text,json,markdown,junit,html" default:"text"`
 	MarkdownFile      string            `help:"Also write the report to this file, as Markdown." placeholder:"FILE" type:"path"`
 	JUnitFile         string            `name:"junit-file" help:"Also write the report to this file, as JUnit XML." placeholder:"FILE" type:"path"`
+	HTMLFile          string            `name:"html-file" help:"Also write the report to this file, as a web page with a timeline." placeholder:"FILE" type:"path"`
 	AnnotationsFile   string            `help:"Also write the findings to this file, as workflow commands that make GitHub annotate their lines." placeholder:"FILE" type:"path"`
 
 	program []string // the command after --
@@ -93,8 +94,10 @@ const (
 	reportSQL = `SELECT instance, kind, verdict, reason FROM foreshadow.rehearsals WHERE rehearsal = $1`
 	stepsSQL  = `SELECT phase, statement, lock, duration_ms, waited_ms, held_ms, blocked, longest_block_ms, rewritten_bytes,
   wal_bytes, verdict, detail FROM foreshadow.rehearsal_steps WHERE rehearsal = $1 ORDER BY step`
-	statementsSQL = `SELECT phase, statement, calls, errors, p50_ms, p95_ms, p99_ms, note
+	statementsSQL = `SELECT phase, statement, calls, errors, p50_ms, p95_ms, p99_ms, note, plan
   FROM foreshadow.rehearsal_statements WHERE rehearsal = $1`
+	timelineSQL = `SELECT event, start_ms, end_ms, step, relation, mode, calls, errors, p50_ms, max_ms, max_block_ms
+  FROM foreshadow.rehearsal_timeline WHERE rehearsal = $1 ORDER BY start_ms`
 )
 
 func (c testCommand) Run(ctx context.Context, t terminal.Streams) error {
@@ -117,7 +120,8 @@ func (c testCommand) Run(ctx context.Context, t terminal.Streams) error {
 	if err != nil {
 		r = c.reportError(t, terminal.ServerError(err))
 	}
-	err = errors.Join(saveReport(r, c.MarkdownFile, "markdown"), saveReport(r, c.JUnitFile, "junit"), saveReport(r, c.AnnotationsFile, "annotations"))
+	err = errors.Join(saveReport(r, c.MarkdownFile, "markdown"), saveReport(r, c.JUnitFile, "junit"),
+		saveReport(r, c.HTMLFile, "html"), saveReport(r, c.AnnotationsFile, "annotations"))
 	if err != nil {
 		terminal.PrintError(err, t.Err)
 		return terminal.Failure(2)
@@ -142,7 +146,7 @@ func (c testCommand) reportError(t terminal.Streams, err error) *testreport.Repo
 	if sqlerr.Code(err) == sqlerr.SyntaxError {
 		r.Verdict = testreport.Fail
 	}
-	if c.Format == "junit" {
+	if c.Format == "junit" || c.Format == "html" {
 		_ = printReport(r, t.Out, c.Format) // the exit status already reports a failure
 	}
 	return r
@@ -234,6 +238,9 @@ func readReport(ctx context.Context, conn *pgx.Conn, r *testreport.Report) error
 	}
 
 	err := readRows(ctx, conn, &r.Queries, queriesSQL, r.Rehearsal)
+	if err == nil {
+		err = readRows(ctx, conn, &r.Timeline, timelineSQL, r.Rehearsal)
+	}
 	if isOlderAgent := sqlerr.Code(terminal.ServerError(err)) == sqlerr.UndefinedTable; isOlderAgent {
 		return nil
 	}

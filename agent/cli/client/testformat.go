@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/cli/terminal"
+	"foreshadow/agent/console/style"
 	"foreshadow/agent/rehearsal/testreport"
 )
 
@@ -18,10 +19,16 @@ func printReport(r *testreport.Report, out io.Writer, format string) error {
 	}
 
 	var text strings.Builder
-	if err := r.Print(&text, format, terminal.Width(out)); err != nil {
+	var err error
+	if format == "html" {
+		err = r.WriteHTML(&text, style.CSS)
+	} else {
+		err = r.Print(&text, format, terminal.Width(out))
+	}
+	if err != nil {
 		return err
 	}
-	_, err := io.WriteString(out, terminal.BlankControls(text.String()))
+	_, err = io.WriteString(out, terminal.BlankControls(text.String()))
 	return err
 }
 

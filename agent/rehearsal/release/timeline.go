@@ -59,15 +59,21 @@ func (w *lockWatch) recordLockSpans(l *lockTimes) {
 	}
 }
 
-// isNotable reports whether a lock belongs in the timeline: it is the strongest of its step, or one that changes a table.
-func (w *lockWatch) isNotable(key spanKey) bool {
-	return w.strongest[key.step].lockName == key.lockName || key.onTable() && key.mode >= risk.RowExclusive
+// isNotable reports whether a lock belongs in the timeline. That is a step's strongest lock, and any lock for changing
+// a table that the strongest does not cover.
+func (w *lockWatch) isNotable(key spanKey, held time.Duration) bool {
+	strongest := w.strongest[key.step]
+	if key.lockName == strongest.lockName {
+		return true
+	}
+	isCovered := key.relation == strongest.relation && held <= strongest.held()
+	return key.onTable() && key.mode >= risk.RowExclusive && !isCovered
 }
 
 // events returns the migration's part of the timeline, after the watch has stopped.
 func (w *lockWatch) events(origin time.Time) (events []rehearsal.Event) {
 	for key, s := range w.spans {
-		if key.kind == rehearsal.EventLock && !w.isNotable(key) {
+		if key.kind == rehearsal.EventLock && !w.isNotable(key, s.longest) {
 			continue
 		}
 		e := rehearsal.Event{Kind: key.kind, Step: key.step + 1, Relation: key.relation, Count: s.count,

@@ -10,6 +10,7 @@ const (
 	Pass        = "pass"
 	Fail        = "fail"
 	Unknown     = "unknown"
+	kindLoad    = "load"
 	kindRelease = "release"
 
 	phaseAdvice    = "advice"
@@ -18,6 +19,15 @@ const (
 	phaseQuery     = "query"
 	PhaseRepeat    = "repeat"
 	phaseStatement = "statement"
+
+	phaseBefore     = "before"
+	phaseAfter      = "after"
+	notePlanChanged = "plan changed"
+
+	eventLoad      = "load"
+	eventStatement = "statement"
+	eventWait      = "wait"
+	eventLock      = "lock"
 )
 
 // Report is the result of a test. Times are in milliseconds.
@@ -37,6 +47,7 @@ type Report struct {
 	Steps      []Step      `json:"steps"`
 	Statements []Statement `json:"statements"`
 	Queries    []Query     `json:"queries,omitempty"`
+	Timeline   []Event     `json:"-"`
 
 	// These are set only for --migration.
 	Tool       string               `json:"tool,omitempty"`
@@ -75,6 +86,22 @@ type Statement struct {
 	P95       *float64 `json:"p95_ms"`
 	P99       *float64 `json:"p99_ms"`
 	Note      *string  `json:"note"`
+	Plan      *string  `json:"-" db:"plan"`
+}
+
+// Event is a row of foreshadow.rehearsal_timeline.
+type Event struct {
+	Event    string   `db:"event"`
+	Start    float64  `db:"start_ms"`
+	End      float64  `db:"end_ms"`
+	Step     *int64   `db:"step"`
+	Relation *string  `db:"relation"`
+	Mode     *string  `db:"mode"`
+	Calls    int64    `db:"calls"`
+	Errors   *int64   `db:"errors"`
+	P50      *float64 `db:"p50_ms"`
+	Max      float64  `db:"max_ms"`
+	MaxBlock *float64 `db:"max_block_ms"`
 }
 
 // Query is a row of foreshadow.rehearsal_queries.

@@ -9,19 +9,27 @@ import (
 
 func TestValuesEqualThoseOfTheAgent(t *testing.T) {
 	t.Parallel()
-	for got, want := range map[string]string{
-		Pass:           rehearsal.Pass,
-		Fail:           rehearsal.Fail,
-		Unknown:        rehearsal.Unknown,
-		kindRelease:    rehearsal.Release,
-		phaseQuery:     judge.PhaseQuery,
-		PhaseRepeat:    rehearsal.PhaseRepeat,
-		phaseDetail:    rehearsal.PhaseDetail,
-		phaseAdvice:    judge.PhaseAdvice,
-		phaseStatement: judge.PhaseStatement,
+	for _, c := range []struct{ got, want string }{
+		{Pass, rehearsal.Pass},
+		{Fail, rehearsal.Fail},
+		{Unknown, rehearsal.Unknown},
+		{kindRelease, rehearsal.Release},
+		{phaseQuery, judge.PhaseQuery},
+		{PhaseRepeat, rehearsal.PhaseRepeat},
+		{phaseDetail, rehearsal.PhaseDetail},
+		{phaseAdvice, judge.PhaseAdvice},
+		{phaseStatement, judge.PhaseStatement},
+		{kindLoad, rehearsal.Load},
+		{eventLoad, rehearsal.EventLoad},
+		{eventStatement, rehearsal.EventStatement},
+		{eventWait, rehearsal.EventWait},
+		{eventLock, rehearsal.EventLock},
+		{phaseBefore, judge.PhaseBefore},
+		{phaseAfter, judge.PhaseAfter},
+		{notePlanChanged, judge.NotePlanChanged},
 	} {
-		if got != want {
-			t.Errorf("value = %q, want %q", got, want)
+		if c.got != c.want {
+			t.Errorf("value = %q, want %q", c.got, c.want)
 		}
 	}
 }

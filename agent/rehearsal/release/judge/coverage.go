@@ -15,6 +15,13 @@ import (
 	"foreshadow/agent/rehearsal/workload"
 )
 
+// Phases of the calls that are compared, and the note on a statement whose plan differs between them.
+const (
+	PhaseBefore     = "before"
+	PhaseAfter      = "after"
+	NotePlanChanged = "plan changed"
+)
+
 // judgedStatement is a statement of the load with its finding.
 type judgedStatement struct {
 	finding
@@ -77,9 +84,9 @@ func (j *judgment) reportRuns() {
 	}
 	j.replayed = j.Projection.Fidelity(affected)
 
-	runs := map[string]*workload.Report{"before": before}
+	runs := map[string]*workload.Report{PhaseBefore: before}
 	maps.Copy(runs, j.Runs)
-	for _, phase := range []string{"before", BaselineRun, MigrationRun, ChangedRun} {
+	for _, phase := range []string{PhaseBefore, BaselineRun, MigrationRun, ChangedRun} {
 		for _, q := range cmp.Or(runs[phase], &workload.Report{}).Statements {
 			if q.Calls+q.Unfinished > 0 {
 				j.report.Statements = append(j.report.Statements, j.Projection.Line(phase, q, load.Remarks(q)))
@@ -151,15 +158,15 @@ func (j *judgment) judgeStatements() {
 
 func (j *judgment) lineAfter(c *Comparison, f finding) rehearsal.Statement {
 	if c.Kind == NotRun {
-		return j.Projection.Skipped("after", c.Skipped)
+		return j.Projection.Skipped(PhaseAfter, c.Skipped)
 	}
 	n := rehearsal.Notes{f.problem}
 	n.AddIf(f.verdict == rehearsal.Unknown, "not judged")
 	n.AddIf(c.After.Result().Failed() > 0, "SQLSTATE %s", errorCodes(c.After.Result()))
-	n.AddIf(c.replanned(), "plan changed")
+	n.AddIf(c.replanned(), NotePlanChanged)
 	n.AddIf(c.ResultChanged, "result changed")
 	n.AddIf(f.verdict == rehearsal.Pass && c.reshaped(), "columns changed")
-	return j.Projection.Line("after", c.After.Result(), n)
+	return j.Projection.Line(PhaseAfter, c.After.Result(), n)
 }
 
 // judgeCoverage objects if too little was judged for a pass.

@@ -1,0 +1,3 @@
+SELECT instance, kind, verdict, reason
+  FROM foreshadow.rehearsals
+ WHERE rehearsal = $1;

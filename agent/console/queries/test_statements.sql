@@ -1,0 +1,3 @@
+SELECT *
+  FROM foreshadow.rehearsal_statements
+ WHERE rehearsal = $1;

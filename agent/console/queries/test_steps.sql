@@ -1,0 +1,4 @@
+SELECT *
+  FROM foreshadow.rehearsal_steps
+ WHERE rehearsal = $1
+ ORDER BY step;
