@@ -41,7 +41,7 @@ func signIn(t *testing.T, d *dev, login string) (first string, ask func(path str
 	return ask("sign-in", url.Values{"user": {login}, "password": {d.password(t, login)}}), ask
 }
 
-// browse reads the console's pages as somebody who may read the tables, and as an approver who may not.
+// browse reads the console's pages as a login that may read the tables, and as an approver who may not.
 func browse(t *testing.T, d *dev) {
 	checkTablesPageOmitsPartitions(t, d)
 	for _, login := range []string{"analyst", "alice"} {

@@ -23,7 +23,8 @@ const triggersSetting = "foreshadow_script.triggers"
 
 // testFix runs the scripts of an object's findings as the command of a release test, and checks the copy before and
 // after. If the copy has the findings, their scripts are written for it, because the method depends on the size.
-func (c testCommand) testFix(ctx context.Context, t terminal.Streams, conn *pgx.Conn, start string) (*testreport.Report, error) {
+func (c testCommand) testFix(ctx context.Context, t terminal.Streams, conn *pgx.Conn,
+	start string) (*testreport.Report, error) {
 	rows, _ := conn.Query(ctx, "SELECT kind, object, coalesce(fix, '') AS fix FROM foreshadow.findings")
 	present, err := pgx.CollectRows(rows, pgx.RowToStructByNameLax[findings.Finding])
 	if err != nil {

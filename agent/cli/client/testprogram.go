@@ -25,7 +25,8 @@ func (c testCommand) command(t terminal.Streams) migrator.Command {
 
 // runProgram starts a test with the statement start, runs the user's command on its copy, and returns the report.
 // The test belongs to conn, so the agent cleans up however this process ends.
-func (c testCommand) runProgram(ctx context.Context, t terminal.Streams, conn *pgx.Conn, start string) (*testreport.Report, error) {
+func (c testCommand) runProgram(ctx context.Context, t terminal.Streams, conn *pgx.Conn,
+	start string) (*testreport.Report, error) {
 	target, err := c.startTest(ctx, t, conn, start)
 	if err != nil {
 		return nil, err
@@ -56,7 +57,8 @@ func (c testCommand) runProgram(ctx context.Context, t terminal.Streams, conn *p
 }
 
 // finishTest sends the command's exit status and its waits for a CPU, given by their ends, and reads the report.
-func finishTest(ctx context.Context, conn *pgx.Conn, status int, waits map[time.Time]time.Duration) (*testreport.Report, error) {
+func finishTest(ctx context.Context, conn *pgx.Conn, status int,
+	waits map[time.Time]time.Duration) (*testreport.Report, error) {
 	var periods []string
 	for end, length := range waits {
 		periods = append(periods, fmt.Sprint(time.Since(end).Milliseconds(), length.Milliseconds()))
