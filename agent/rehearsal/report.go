@@ -16,6 +16,9 @@ import (
 
 const reportRetention = 400 * 24 * time.Hour
 
+// reportVersion is that of new reports. Version 2 adds Queries and Timeline. Reports without a version have neither.
+const reportVersion = 2
+
 // Kinds of rehearsals.
 const (
 	Load     = "load"
@@ -50,6 +53,7 @@ type Tester struct {
 
 // Report is the result of a rehearsal. It contains no constants or parameter values of the load.
 type Report struct {
+	Version   int       `json:"version,omitempty"`
 	ID        int64     `json:"id"`
 	Kind      string    `json:"kind"`
 	Instance  string    `json:"instance"`
@@ -168,6 +172,7 @@ func (r *Runner) Reports() []Report {
 func (r *Runner) Save(p *Report) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	p.Version = reportVersion
 	p.ID, p.EndedAt = 1, r.Now().UTC()
 	if n := len(r.reports); n > 0 {
 		p.ID = r.reports[n-1].ID + 1
