@@ -1,10 +1,14 @@
 package release
 
 import (
+	"fmt"
+	"slices"
 	"testing"
+	"time"
 
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/forecast/risk"
 )
@@ -13,6 +17,7 @@ func TestLockTimeoutRetriesTheWholeTransaction(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
 	server.Exec(t, "postgres", "CREATE TABLE orders (id int)")
+	var events []rehearsal.Event // of the last run
 	run := func(script string, options releaseOptions) ([]judge.Step, string) {
 		t.Helper()
 		s, err := risk.Parse(script)
@@ -31,6 +36,7 @@ func TestLockTimeoutRetriesTheWholeTransaction(t *testing.T) {
 			t.Fatal(err)
 		}
 		m.locks.fill(m.steps, 0)
+		events = m.locks.events(time.Now())
 		if refused != nil {
 			return m.steps, refused.Code
 		}
@@ -47,6 +53,16 @@ func TestLockTimeoutRetriesTheWholeTransaction(t *testing.T) {
 		steps[3].Held != 0 ||
 		steps[3].Lock != "ACCESS EXCLUSIVE on orders" {
 		t.Errorf("got SQLSTATE %q and %+v, want 55P03 after a second try that only waited", code, steps)
+	}
+	var lockEvents []string
+	for _, e := range events {
+		if e.Mode == "ACCESS EXCLUSIVE" {
+			lockEvents = append(lockEvents, fmt.Sprintf("step %d: %s %s", e.Step, e.Kind, e.Relation))
+		}
+	}
+	slices.Sort(lockEvents)
+	if want := []string{"step 2: wait orders", "step 4: wait orders"}; !slices.Equal(lockEvents, want) {
+		t.Errorf("timeline = %q, want %q", lockEvents, want)
 	}
 
 	if _, err := reader.Exec(t.Context(), "COMMIT"); err != nil {
