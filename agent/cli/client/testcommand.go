@@ -15,6 +15,7 @@ import (
 
 	"foreshadow/agent/cli/help"
 	"foreshadow/agent/cli/terminal"
+	"foreshadow/agent/rehearsal/migrations"
 	"foreshadow/agent/rehearsal/testreport"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
@@ -145,6 +146,9 @@ func (c testCommand) reportError(t terminal.Streams, err error) *testreport.Repo
 	r := &testreport.Report{Instance: c.Instance, Verdict: testreport.Unknown, Reason: err.Error()}
 	if sqlerr.Code(err) == sqlerr.SyntaxError {
 		r.Verdict = testreport.Fail
+	}
+	if syntax, ok := errors.AsType[*migrations.SyntaxError](err); ok {
+		r.ErrorAt = syntax.Place
 	}
 	if c.Format == "junit" || c.Format == "html" {
 		_ = printReport(r, t.Out, c.Format) // the exit status already reports a failure

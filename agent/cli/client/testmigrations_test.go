@@ -2,11 +2,13 @@ package client
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"foreshadow/agent/cli/terminal"
 	"foreshadow/agent/rehearsal/migrations"
 	"foreshadow/agent/rehearsal/testreport"
 )
@@ -87,5 +89,17 @@ func TestUpgradeAndSettingsFlagsAreQuoted(t *testing.T) {
 		if got := c.change(); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
+	}
+}
+
+func TestSyntaxErrorIsAnnotatedAtItsLine(t *testing.T) {
+	t.Parallel()
+	plan := readPlan(t, testCommand{}, map[string]string{"1_a.sql": "ALTER TABLE a ADD b int;\n\nALTER TABEL a ADD c int;\n"})
+	err := testCommand{}.checkSyntax(t.Context(), plan)
+	r := testCommand{}.reportError(terminal.Streams{Out: io.Discard, Err: io.Discard}, err)
+
+	got := r.Annotations()
+	if len(got) != 1 || !strings.HasPrefix(got[0], "::error file=") || !strings.Contains(got[0], "/1_a.sql,line=3,") {
+		t.Errorf("annotations = %q, want one error at line 3 of 1_a.sql", got)
 	}
 }

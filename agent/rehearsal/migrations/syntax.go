@@ -8,6 +8,16 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
+// SyntaxError is an error at a known line of a migration. Its message names that line too.
+type SyntaxError struct {
+	Place Place
+	cause *sqlerr.Error
+}
+
+func (e *SyntaxError) Error() string { return e.cause.Error() }
+
+func (e *SyntaxError) Unwrap() error { return e.cause }
+
 // CheckSyntax calls parse for each query, and returns its first error with the file's name and the line number. It
 // accepts queries that are empty or unsupported, because the agent judges the whole script.
 func (p *Plan) CheckSyntax(parse func(script string) error) error {
@@ -22,12 +32,13 @@ func (p *Plan) CheckSyntax(parse func(script string) error) error {
 			if !ok {
 				return fmt.Errorf("%s: %w", u.source.path, err)
 			}
-			place := u.source.path
-			if e.Position > 0 {
-				characters := []rune(query)
-				place = u.place(i, len(string(characters[:min(e.Position-1, len(characters))])))
+			if e.Position == 0 {
+				return sqlerr.New(e.Code, "%s: %s", u.source.path, e.Message).WithHint("%s", e.Hint)
 			}
-			return sqlerr.New(e.Code, "%s: %s", place, e.Message).WithHint("%s", e.Hint)
+			characters := []rune(query)
+			line := u.lineOf(i, len(string(characters[:min(e.Position-1, len(characters))])))
+			cause := sqlerr.New(e.Code, "%s:%d: %s", u.source.path, line, e.Message).WithHint("%s", e.Hint)
+			return &SyntaxError{Place: Place{u.source.path, line}, cause: cause}
 		}
 	}
 	return nil

@@ -199,7 +199,7 @@ func (r *Report) Annotations() (commands []string) {
 
 	d := r.Diagnosis()
 	if r.Kind == "" {
-		add(r.Verdict, Step{}, r.Verdict, r.Reason)
+		add(r.Verdict, Step{File: relativePath(r.ErrorAt.Path), Line: int64(r.ErrorAt.Line)}, r.Verdict, r.Reason)
 	} else {
 		message := strings.TrimSpace(strings.Join(append(d.Evidence, d.Next), "\n"))
 		add(r.Verdict, value(d.Step), r.Verdict+": "+r.Summary, cmp.Or(message, r.Reason))

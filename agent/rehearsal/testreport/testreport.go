@@ -44,6 +44,8 @@ type Report struct {
 	Next    string `json:"next,omitempty"`
 	Caveats string `json:"caveats,omitempty"`
 
+	ErrorAt migrations.Place `json:"-"` // of a syntax error that prevented the test
+
 	Steps      []Step      `json:"steps"`
 	Statements []Statement `json:"statements"`
 	Queries    []Query     `json:"queries,omitempty"`
