@@ -3,6 +3,7 @@ package server
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"errors"
@@ -17,6 +18,8 @@ import (
 
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/postgres/restore"
+	"foreshadow/sql/lexer"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -27,13 +30,19 @@ type dump struct {
 	major  int    // of the dumped server; 0 if the text was not written by pg_dump
 	binDir string // the programs that can restore it
 	close  func()
+
+	database restore.Database // the encoding and locale; empty if the dump has no CREATE DATABASE
 }
 
-const dumpHeaderSize = 1024
+const (
+	dumpHeaderSize = 4096
+	byteOrderMark  = "\uFEFF"
+)
 
 var (
 	connectionString = regexp.MustCompile(`^(postgres(ql)?://|\s*\w+\s*=)`)
 	dumpedVersion    = regexp.MustCompile(`(?m)^-- Dumped from database version (\d+)`)
+	createDatabase   = regexp.MustCompile(`(?m)^CREATE DATABASE .*`)
 )
 
 // openDump opens a file or directory in any format of pg_dump, or runs pg_dump if source is a connection string.
@@ -89,7 +98,10 @@ func (d *dump) readFile(ctx context.Context, name string) error {
 	if isArchive := d.hasMagic(0, "PGDMP") || d.hasMagic(257, "ustar"); isArchive {
 		return d.readOutput(ctx, d.Reader, nil, "pg_restore", "--create", "--file=-")
 	}
-	return nil
+	if d.hasMagic(0, byteOrderMark) {
+		_, err = d.Discard(len(byteOrderMark))
+	}
+	return err
 }
 
 func (d *dump) hasMagic(offset int, magic string) bool {
@@ -154,6 +166,7 @@ func (d *dump) checkHeader() error {
 			WithHint("Dump one database with pg_dump. Its roles are created automatically.")
 	}
 
+	d.database = parseDatabase(string(createDatabase.Find(header)))
 	if version := dumpedVersion.FindSubmatch(header); version != nil {
 		d.major, _ = strconv.Atoi(string(version[1])) // digits only
 	}
@@ -167,6 +180,25 @@ func (d *dump) checkHeader() error {
 			WithHint("Install PostgreSQL %d, or set %s to the directory of its programs.", d.major, postgres.EnvBin)
 	}
 	return err
+}
+
+// parseDatabase reads the options of CREATE DATABASE as pg_dump writes them.
+func parseDatabase(sql string) restore.Database {
+	options := map[string]string{}
+	tokens := lexer.Scan(sql)
+	for i := 1; i+1 < len(tokens); i++ {
+		if tokens[i].Is("=") {
+			options[tokens[i-1].Value] = tokens[i+1].Value
+		}
+	}
+	return restore.Database{
+		Encoding: options["encoding"],
+		Collate:  cmp.Or(options["lc_collate"], options["locale"]),
+		Ctype:    cmp.Or(options["lc_ctype"], options["locale"]),
+		Provider: map[string]string{"icu": "i", "builtin": "b"}[options["locale_provider"]],
+		Locale:   cmp.Or(options["icu_locale"], options["builtin_locale"]),
+		Rules:    options["icu_rules"],
+	}
 }
 
 // readLine returns io.EOF with the text after the last newline.

@@ -21,8 +21,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// restorer runs a dump in an empty database. Unlike package restore, it streams rows, and stops at the first error.
-// Unlike psql, it runs no backslash commands.
+// restorer runs a dump in an empty database. Unlike package restore, it streams rows, and stops at the first error
+// that could change a verdict. Unlike psql, it runs no backslash commands.
 type restorer struct {
 	dump     *dump
 	conn     *pgx.Conn // as superuser
@@ -33,6 +33,8 @@ type restorer struct {
 	createdRoles      []string
 	omittedKinds      []string
 	missingExtensions []string
+	omittedTables     []string // of missing extensions
+	skipReasons       []string
 }
 
 // restoreDump restores and analyzes a dump, and prints a summary.
@@ -54,16 +56,31 @@ func restoreDump(ctx context.Context, d *dump, conn *pgx.Conn, out io.Writer) er
 		return fmt.Errorf("analyze the restored tables: %w", err)
 	}
 
+	rows, _ := conn.Query(ctx, unpopulatedViewsSQL) // CollectRows returns the error
+	unpopulatedViews, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil {
+		return err
+	}
+	connectors, err := r.listConnectors(ctx)
+	if err != nil {
+		return err
+	}
+
 	fmt.Fprintf(out, "restored %d rows from %s in %.1f s\n", r.rows, d.name, time.Since(start).Seconds())
 	printNames(out, "roles created", r.createdRoles)
 	printNames(out, "left out", r.omittedKinds)
 	printNames(out, "extensions that this host lacks", r.missingExtensions)
+	printNames(out, "rows of their tables left out", r.omittedTables)
+	printNames(out, "statements skipped because", r.skipReasons)
+	printNames(out, "materialized views not populated", unpopulatedViews)
+	printNames(out, "warning: what you run on this primary can reach other servers through", connectors)
 	return nil
 }
 
 func (r *restorer) runAll(ctx context.Context) error {
 	var pending strings.Builder // the text after the last complete statement
 	hasEntries := r.dump.major == 0
+	isInString := false // avoids scanning a long value again at each of its lines
 	for {
 		line, err := r.dump.readLine()
 		if err != nil && !errors.Is(err, io.EOF) {
@@ -71,7 +88,8 @@ func (r *restorer) runAll(ctx context.Context) error {
 		}
 		pending.WriteString(line)
 		isLast := err != nil
-		if !isLast && !strings.HasSuffix(strings.TrimSpace(line), ";") {
+		isInString = isInString && !strings.Contains(strings.ReplaceAll(line, "''", ""), "'")
+		if !isLast && (isInString || !strings.HasSuffix(strings.TrimSpace(line), ";")) {
 			continue
 		}
 
@@ -101,6 +119,7 @@ func (r *restorer) runAll(ctx context.Context) error {
 		if isComplete {
 			pending.Reset()
 		}
+		isInString = endsInString(pending.String())
 	}
 }
 
@@ -129,6 +148,11 @@ func (r *restorer) run(ctx context.Context, sql string) error {
 		r.omittedKinds = append(r.omittedKinds, kind)
 		return nil
 	}
+	if strings.HasPrefix(sql, "REFRESH ") { // the view's query could connect to production
+		if connectors, err := r.listConnectors(ctx); err != nil || len(connectors) > 0 {
+			return err
+		}
+	}
 	if err := r.createRoles(ctx, namedRoles(sql)); err != nil {
 		return err
 	}
@@ -143,8 +167,7 @@ func (r *restorer) run(ctx context.Context, sql string) error {
 	if !isRejected {
 		return err
 	}
-	if extension := createExtension.FindStringSubmatch(sql); extension != nil { // objects that need it fail later
-		r.missingExtensions = append(r.missingExtensions, extension[1])
+	if !r.conn.IsClosed() && r.skip(sql, rejection) {
 		return nil
 	}
 	hint := "Correct the dump, or leave the object out of it, as with pg_dump --exclude-table."
@@ -165,6 +188,11 @@ func (r *restorer) exec(ctx context.Context, sql string) (pgconn.CommandTag, err
 	tag, err := r.conn.PgConn().CopyFrom(ctx, rows, sql)
 	if pg, ok := errors.AsType[*pgconn.PgError](err); ok && pg.Code == sqlerr.QueryCanceled { // the reader has failed
 		return tag, cmp.Or(rows.err, err)
+	}
+	if isMissingRelation(err) { // the restore may continue after the rows
+		if _, err := io.Copy(io.Discard, rows); err != nil {
+			return tag, err
+		}
 	}
 	return tag, err
 }

@@ -16,26 +16,45 @@ var (
 	needlessStatement = regexp.MustCompile(`^((CREATE|DROP) DATABASE |CREATE SCHEMA public;|SET transaction_timeout |` +
 		`SET default_tablespace = '';|COMMENT ON EXTENSION |ALTER FOREIGN DATA WRAPPER .* OWNER TO )`)
 	// cleanupStatement is what pg_dump --clean writes before the first object.
-	cleanupStatement = regexp.MustCompile(`^(DROP|ALTER) `)
-	// omittedStatement concerns objects that reach other servers, or depend on the dumped server's host.
+	cleanupStatement = regexp.MustCompile(`^(DROP|ALTER|CREATE OR REPLACE VIEW) `)
+	// omittedStatement concerns objects that reach other servers, depend on the dumped server's host, or would run in
+	// the agent's sessions.
 	omittedStatement = regexp.MustCompile(`(?i)^(?:(?:CREATE|ALTER|COMMENT\s+ON)\s+` +
-		`(PUBLICATION|SUBSCRIPTION|USER MAPPING)|(SECURITY LABEL)|` +
+		`(PUBLICATION|SUBSCRIPTION|USER MAPPING|EVENT TRIGGER)|(SECURITY LABEL)|` +
 		`(?:ALTER (?:DATABASE|ROLE) .* )?SET "?(?:default|temp)_(tablespace)s?"?)\s`)
+	// omittedSetting would make the agent's sessions fail.
+	omittedSetting = regexp.MustCompile(`^ALTER (?:DATABASE|ROLE) .* SET "?(role|default_transaction_read_only|` +
+		`\w+_preload_libraries|(?:statement|transaction|idle_\w+)_timeout)"? `)
 
 	backslashCommand  = regexp.MustCompile(`(?m)^\\\S+`)
 	copyStatement     = regexp.MustCompile(`(?i)^COPY\s`)
+	rowsStatement     = regexp.MustCompile(`^(?:COPY|INSERT INTO) ((?:"[^"]*"|[^\s"])+)`)
+	tableOrIndex      = regexp.MustCompile(`^CREATE (UNLOGGED |UNIQUE )?(TABLE|INDEX) `)
 	createExtension   = regexp.MustCompile(`^CREATE EXTENSION (?:IF NOT EXISTS )?([^\s;]+)`)
 	databaseStatement = regexp.MustCompile(`^(ALTER (DATABASE|ROLE)|COMMENT ON DATABASE|GRANT|REVOKE) `)
 	roleStatement     = regexp.MustCompile(`^(GRANT|REVOKE|ALTER|CREATE (POLICY|SCHEMA)|SET SESSION AUTHORIZATION) `)
 )
 
-// omittedKind returns the kind of object, in the plural, if the statement must not run.
+// omittedKind returns the setting, or the kind of object in the plural, if the statement must not run.
 func omittedKind(sql string) string {
+	if setting := omittedSetting.FindStringSubmatch(sql); setting != nil {
+		return "the setting " + setting[1]
+	}
 	groups := omittedStatement.FindStringSubmatch(sql)
 	if groups == nil {
 		return ""
 	}
 	return strings.ToLower(strings.Join(groups[1:], "")) + "s"
+}
+
+// endsInString reports whether text ends inside an ordinary string constant.
+func endsInString(text string) bool {
+	for t := range lexer.Tokens(text) {
+		if t.Unterminated {
+			return text[t.From] == '\''
+		}
+	}
+	return false
 }
 
 // renameDatabase applies a statement on the dumped database, such as its search_path, to the given one.

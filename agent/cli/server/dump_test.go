@@ -1,7 +1,6 @@
 package server
 
 import (
-	"io"
 	"log/slog"
 	"os"
 	"os/exec"
@@ -19,20 +18,44 @@ CREATE TABLE notes (body text); ALTER TABLE notes OWNER TO owner; GRANT SELECT O
 INSERT INTO notes VALUES (E'one;\n\\.\n\\connect other'), ('two');
 CREATE FUNCTION f() RETURNS int LANGUAGE plpgsql AS E'BEGIN\nRETURN 1;\nEND';
 CREATE SUBSCRIPTION s CONNECTION 'host=/nonexistent' PUBLICATION p WITH (connect = false);
+CREATE FUNCTION on_ddl() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';
+CREATE ROLE admin SUPERUSER; CREATE EVENT TRIGGER e ON sql_drop EXECUTE FUNCTION on_ddl();
+ALTER EVENT TRIGGER e OWNER TO admin;
+CREATE TABLE keyed (id int PRIMARY KEY, a int); CREATE VIEW grouped AS SELECT id, a FROM keyed GROUP BY id;
+CREATE MATERIALIZED VIEW totals AS SELECT count(*) FROM notes;
+ALTER DATABASE staging SET default_transaction_read_only = on; ALTER DATABASE staging SET statement_timeout = '1h';
+ALTER DATABASE staging SET session_preload_libraries = auto_explain; ALTER DATABASE staging SET role = postgres;
 ALTER DATABASE staging SET work_mem = '7MB'`
 
+// cronSQL is what pg_dump writes for an extension with configuration tables.
+const cronSQL = `CREATE EXTENSION IF NOT EXISTS absent WITH SCHEMA pg_catalog;
+COPY cron.job (jobid) FROM stdin;
+1
+\.
+SELECT pg_catalog.setval('cron.jobid_seq', 1, true);
+CREATE POLICY p ON cron.job USING (true);
+`
+
 const restoredSQL = `SELECT concat_ws(' ', (SELECT count(*) FROM notes), f(), relowner::regrole, reltuples,
-  has_table_privilege('Read Only', oid, 'SELECT'), (SELECT count(*) FROM pg_subscription), current_setting('work_mem'))
+  has_table_privilege('Read Only', oid, 'SELECT'), (SELECT count(*) FROM pg_subscription), current_setting('work_mem'),
+  getdatabaseencoding(), (SELECT datcollate FROM pg_database WHERE datname = current_database()))
   FROM pg_class WHERE relname = 'notes'`
 
 func TestDumpIsRestoredInEveryFormatOrRefused(t *testing.T) {
 	t.Parallel()
 	staging := pgtest.Start(t)
-	staging.CreateDatabase(t, "staging")
+	staging.Exec(t, "postgres", "CREATE DATABASE staging TEMPLATE template0 ENCODING 'LATIN1' LOCALE 'C'")
 	staging.Exec(t, "staging", stagingSQL)
 	dsn := staging.DSN("postgres", "staging")
 
-	const restored = "2 1 owner 2 t 0 7MB"
+	const restored = "2 1 owner 2 t 0 7MB LATIN1 C\n"
+	plainWith := func(sql string) string {
+		return `pg_dump "$DSN" | sed '/dump complete/,$d' >dump; cat >>dump <<'END'` + "\n" + sql +
+			"\n-- PostgreSQL database dump complete\nEND"
+	}
+	withLocale := func(locale string) string {
+		return `pg_dump "$DSN" --create | sed "s/LOCALE = 'C'/LOCALE = '` + locale + `'/" >dump`
+	}
 	for name, c := range map[string]struct{ script, want string }{
 		"server":            {"", restored},
 		"plain":             {`pg_dump "$DSN" --create --clean --inserts | gzip >dump`, restored},
@@ -48,6 +71,29 @@ func TestDumpIsRestoredInEveryFormatOrRefused(t *testing.T) {
 		"newer version":     {`echo '-- Dumped from database version 99.1' >dump`, "Install PostgreSQL 99"},
 		"psql command":      {`printf '%s\n' '\i rows.sql' >dump`, `psql command \i`},
 		"missing extension": {`echo 'CREATE EXTENSION absent; CREATE TABLE t (a absent);' >dump`, "host lacks: absent"},
+
+		"byte order mark": {`(printf '\357\273\277'; pg_dump "$DSN" --create) >dump`, restored},
+		"compiled locale": {withLocale("sv_SE.ISO-8859-1"), "LATIN1 sv_SE.ISO-8859-1"},
+		"unknown locale":  {withLocale("English_United States.1252"), "locale: C, because"},
+		"no locale":       {plainWith(""), "locale: C.UTF-8, because"},
+		"settings": {"", "left out: event triggers, subscriptions, the setting default_transaction_read_only, " +
+			"the setting role, the setting session_preload_libraries, the setting statement_timeout\n"},
+		"unused extension":      {plainWith(cronSQL), "left out: cron.job\n  statements skipped because: schema \"cron\""},
+		"table needs extension": {plainWith(cronSQL + "CREATE TABLE public.t (a cron.job);"), "could not restore"},
+		"rows need extension": {plainWith(cronSQL + `CREATE FUNCTION public.g() RETURNS int LANGUAGE sql AS 'TABLE cron.job';
+			CREATE TABLE public.u (a int CHECK (public.g() > 0)); INSERT INTO public.u VALUES (1);`), "could not restore"},
+		"rows without table": {plainWith("INSERT INTO public.t VALUES (1);"), "could not restore"},
+		"grant":              {plainWith("GRANT ALL ON FUNCTION public.f(oid) TO owner;"), "because: function public.f(oid)"},
+		"failed refresh": {plainWith(`CREATE MATERIALIZED VIEW public.v AS SELECT 1 / 0 WITH NO DATA;
+			REFRESH MATERIALIZED VIEW public.v;`), "division by zero\n  materialized views not populated: public.v\n"},
+		"dblink": {`pg_dump "$DSN" | sed '/^SET row_security/a CREATE EXTENSION dblink SCHEMA public;' >dump`,
+			"not populated: public.totals\n  warning: what you run on this primary can reach other servers through: dblink"},
+		"fatal extension": {plainWith(`CREATE FUNCTION public.quit() RETURNS event_trigger LANGUAGE plpgsql
+			AS 'BEGIN PERFORM pg_terminate_backend(pg_backend_pid()); END';
+			DO 'BEGIN CREATE EVENT TRIGGER quit ON ddl_command_start EXECUTE FUNCTION public.quit(); END';
+			CREATE EXTENSION citext SCHEMA public;`), "in: CREATE EXTENSION citext"},
+		"long value": {plainWith("INSERT INTO public.notes VALUES ('" + strings.Repeat("'';\n", 20000) + "');"),
+			"restored 3 rows"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -69,10 +115,11 @@ func TestDumpIsRestoredInEveryFormatOrRefused(t *testing.T) {
 	}
 }
 
-// describeRestore returns the result of restoredSQL, or the error as the user sees it.
+// describeRestore returns the output and the result of restoredSQL, or the error as the user sees it.
 func describeRestore(t *testing.T, command devCommand, dir string) (description string) {
 	t.Helper()
-	p, err := command.startPrimary(t.Context(), dir, io.Discard, slog.New(slog.DiscardHandler))
+	var out strings.Builder
+	p, err := command.startPrimary(t.Context(), dir, &out, slog.New(slog.DiscardHandler))
 	if err != nil {
 		if _, err := os.Stat(filepath.Join(dir, "primary")); err == nil {
 			t.Error("a failed restore has left its data directory, want none")
@@ -91,7 +138,7 @@ func describeRestore(t *testing.T, command devCommand, dir string) (description 
 	if err := conn.QueryRow(t.Context(), restoredSQL).Scan(&description); err != nil {
 		t.Fatal(err)
 	}
-	return description
+	return out.String() + description + "\n"
 }
 
 func TestNamedRolesAreOwnersAndGrantees(t *testing.T) {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -37,8 +38,10 @@ func (c devCommand) startPrimary(ctx context.Context, dir string, out io.Writer,
 		"max_connections": "100", "shared_buffers": "256MB", "max_wal_size": "2GB",
 		"log_min_messages": "fatal",
 	}}
-	if c.Dump != "" { // avoids a warning that concerns only a real primary
-		options.Settings["max_slot_wal_keep_size"] = "20GB"
+	options.Locales = postgres.LocaleDir(filepath.Join(dir, "locales"))
+	if c.Dump != "" {
+		options.Settings["max_slot_wal_keep_size"] = "20GB"    // avoids a warning that concerns only a real primary
+		options.Settings["max_locks_per_transaction"] = "1024" // for thousands of partitions
 	}
 
 	if _, err := os.Stat(filepath.Join(options.Dir, incompleteFile)); err == nil { // an earlier run was killed
@@ -70,6 +73,9 @@ func (c devCommand) createPrimary(ctx context.Context, options postgres.Options,
 		}
 		defer source.close()
 		options.BinDir = source.binDir
+		if _, err := options.Locales.Provide(ctx, []string{source.database.Collate, source.database.Ctype}); err != nil {
+			options.Log.Warn("could not compile the locale of the dump", "error", err)
+		}
 	}
 
 	server, err := postgres.Create(ctx, options)
@@ -123,13 +129,14 @@ var (
 
 // fill creates the database, restores the dump, if any, runs the files with psql, and creates the agent's role.
 func (p *primary) fill(ctx context.Context, source *dump, files []string, out io.Writer) error {
-	if err := p.exec(ctx, "postgres", "CREATE DATABASE "+quote.Ident(p.database)); err != nil {
-		return err
+	var err error
+	if source == nil {
+		err = p.exec(ctx, "postgres", "CREATE DATABASE "+quote.Ident(p.database))
+	} else {
+		err = p.restore(ctx, source, out)
 	}
-	if source != nil {
-		if err := p.restore(ctx, source, out); err != nil {
-			return err
-		}
+	if err != nil {
+		return err
 	}
 
 	for _, file := range files {
@@ -150,7 +157,31 @@ func (p *primary) fill(ctx context.Context, source *dump, files []string, out io
 	return p.exec(ctx, p.database, primarySQL, deployed.PublicationTrigger)
 }
 
+// createDatabase uses the encoding and locale of the dumped database if possible, and prints which locale it has used.
+func (p *primary) createDatabase(ctx context.Context, dumped restore.Database, out io.Writer) error {
+	conn, err := p.connect(ctx, "postgres")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close(ctx) }()
+
+	switch missing, err := dumped.Create(ctx, conn.PgConn(), p.database, ""); {
+	case err != nil:
+		return fmt.Errorf("create the database: %w", err)
+	case missing != nil:
+		fmt.Fprintf(out, "locale: C, because that of the dump is not available: %v\n", missing)
+	case dumped.Collate == "":
+		fmt.Fprintln(out, "locale: C.UTF-8, because the dump names none; to keep yours, use pg_dump --create")
+	default:
+		fmt.Fprintf(out, "locale: %s, as in the dump\n", cmp.Or(dumped.Locale, dumped.Collate))
+	}
+	return nil
+}
+
 func (p *primary) restore(ctx context.Context, source *dump, out io.Writer) error {
+	if err := p.createDatabase(ctx, source.database, out); err != nil {
+		return err
+	}
 	conn, err := p.connect(ctx, p.database)
 	if err != nil {
 		return err

@@ -1,0 +1,57 @@
+package server
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/sql/sqlerr"
+)
+
+const (
+	invalidSchemaName   = "3F000"
+	unpopulatedViewsSQL = "SELECT schemaname || '.' || matviewname FROM pg_matviews WHERE NOT ispopulated"
+)
+
+//go:embed dump_connectors.sql
+var connectorsSQL string
+
+// skip reports whether the restore can continue without a rejected statement, and if so records it for the summary.
+func (r *restorer) skip(sql string, rejection *pgconn.PgError) bool {
+	if extension := createExtension.FindStringSubmatch(sql); extension != nil {
+		r.missingExtensions = append(r.missingExtensions, extension[1])
+		return true
+	}
+
+	// The dump's own tables are never skipped, so a table that does not exist belongs to an extension.
+	needsExtension := len(r.missingExtensions) > 0 && isMissingRelation(rejection) && !tableOrIndex.MatchString(sql)
+	if table := rowsStatement.FindStringSubmatch(sql); table != nil && needsExtension {
+		r.omittedTables = append(r.omittedTables, table[1])
+		return true
+	}
+
+	isPrivilege := strings.HasPrefix(sql, "GRANT ") || strings.HasPrefix(sql, "REVOKE ")
+	isUndefined := slices.Contains([]string{sqlerr.UndefinedFunction, sqlerr.UndefinedTable, sqlerr.UndefinedColumn,
+		sqlerr.UndefinedObject, invalidSchemaName}, rejection.Code)
+	if needsExtension || (isPrivilege && isUndefined) || strings.HasPrefix(sql, "REFRESH ") {
+		r.skipReasons = append(r.skipReasons, rejection.Message)
+		return true
+	}
+	return false
+}
+
+// isMissingRelation reports whether a statement itself, not a function that it calls, names a missing table or schema.
+func isMissingRelation(err error) bool {
+	pg, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && pg.Where == "" && (pg.Code == sqlerr.UndefinedTable || pg.Code == invalidSchemaName)
+}
+
+func (r *restorer) listConnectors(ctx context.Context) ([]string, error) {
+	rows, _ := r.conn.Query(ctx, connectorsSQL) // CollectRows returns the error
+	return pgx.CollectRows(rows, pgx.RowTo[string])
+}
