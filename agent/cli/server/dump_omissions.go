@@ -18,8 +18,12 @@ const (
 	unpopulatedViewsSQL = "SELECT schemaname || '.' || matviewname FROM pg_matviews WHERE NOT ispopulated"
 )
 
-//go:embed dump_connectors.sql
-var connectorsSQL string
+var (
+	//go:embed dump_connectors.sql
+	connectorsSQL string
+	//go:embed dump_analyze.sql
+	analyzeSQL string
+)
 
 // skip reports whether the restore can continue without a rejected statement, and if so records it for the summary.
 func (r *restorer) skip(sql string, rejection *pgconn.PgError) bool {

@@ -52,7 +52,11 @@ func restoreDump(ctx context.Context, d *dump, conn *pgx.Conn, out io.Writer) er
 		return sqlerr.New(sqlerr.InvalidParameterValue, "%s has no rows, so every query and migration would be fast", d.name).
 			WithHint("Run pg_dump without --schema-only.")
 	}
-	if err := restore.Exec(ctx, conn.PgConn(), "RESET SESSION AUTHORIZATION", "VACUUM (ANALYZE)"); err != nil {
+	var analyze string
+	if err := conn.QueryRow(ctx, analyzeSQL).Scan(&analyze); err != nil {
+		return err
+	}
+	if err := restore.Exec(ctx, conn.PgConn(), "RESET SESSION AUTHORIZATION", analyze); err != nil {
 		return fmt.Errorf("analyze the restored tables: %w", err)
 	}
 

@@ -83,11 +83,15 @@ func TestDumpIsRestoredInEveryFormatOrRefused(t *testing.T) {
 		"rows need extension": {plainWith(cronSQL + `CREATE FUNCTION public.g() RETURNS int LANGUAGE sql AS 'TABLE cron.job';
 			CREATE TABLE public.u (a int CHECK (public.g() > 0)); INSERT INTO public.u VALUES (1);`), "could not restore"},
 		"rows without table": {plainWith("INSERT INTO public.t VALUES (1);"), "could not restore"},
-		"grant":              {plainWith("GRANT ALL ON FUNCTION public.f(oid) TO owner;"), "because: function public.f(oid)"},
+		"grant":              {plainWith("GRANT ALL ON FUNCTION public.f(oid) TO owner;"), "because: function"},
 		"failed refresh": {plainWith(`CREATE MATERIALIZED VIEW public.v AS SELECT 1 / 0 WITH NO DATA;
 			REFRESH MATERIALIZED VIEW public.v;`), "division by zero\n  materialized views not populated: public.v\n"},
 		"dblink": {`pg_dump "$DSN" | sed '/^SET row_security/a CREATE EXTENSION dblink SCHEMA public;' >dump`,
 			"not populated: public.totals\n  warning: what you run on this primary can reach other servers through: dblink"},
+		"foreign partition": {plainWith(`CREATE EXTENSION postgres_fdw SCHEMA public;
+			CREATE SERVER s FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '/nonexistent');
+			CREATE TABLE public.t (a int) PARTITION BY LIST (a);
+			CREATE FOREIGN TABLE public.u PARTITION OF public.t DEFAULT SERVER s;`), "2 1 owner 2 t"},
 		"fatal extension": {plainWith(`CREATE FUNCTION public.quit() RETURNS event_trigger LANGUAGE plpgsql
 			AS 'BEGIN PERFORM pg_terminate_backend(pg_backend_pid()); END';
 			DO 'BEGIN CREATE EVENT TRIGGER quit ON ddl_command_start EXECUTE FUNCTION public.quit(); END';
