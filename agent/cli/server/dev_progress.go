@@ -36,9 +36,13 @@ func (p *progressPrinter) print(line string) {
 	p.printedAt = time.Now()
 }
 
-// printNames prints the distinct names of a list, unless it is empty.
+// printNames prints the first distinct names of a list, unless it is empty.
 func printNames(out io.Writer, label string, names []string) {
+	const maxNames = 10
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	if len(names) > maxNames {
+		names = append(names[:maxNames], fmt.Sprintf("and %d more", len(names)-maxNames))
+	}
 	if len(names) > 0 {
 		fmt.Fprintf(out, "  %s: %s\n", label, terminal.BlankControls(strings.Join(names, ", ")))
 	}
