@@ -27,6 +27,13 @@ func (t *measurement) probeExcept(ctx context.Context, phase string, c *host.Lea
 	if err != nil {
 		return nil, err
 	}
+	if phase == judge.PhaseAfter && !t.Kind.ChangesServer() {
+		o.PlanOnly = map[int]bool{}
+		for i, p := range t.Before {
+			o.PlanOnly[i] = p.TimedOut() // another call would take as long, and could not be compared
+		}
+	}
+
 	done := int64(0)
 	total := int64(len(o.Statements) - len(t.Skipped))
 	return t.replay.Probe(ctx, o, func(i int) bool {
@@ -38,7 +45,7 @@ func (t *measurement) probeExcept(ctx context.Context, phase string, c *host.Lea
 
 // probeAfter repeats the calls on the changed copy, and fills in t.Compared.
 func (t *measurement) probeAfter(ctx context.Context) error {
-	after, err := t.probeAll(ctx, "after", t.candidate)
+	after, err := t.probeAll(ctx, judge.PhaseAfter, t.candidate)
 	if err != nil {
 		return err
 	}

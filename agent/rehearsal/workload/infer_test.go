@@ -28,6 +28,23 @@ func probeEach(t *testing.T, r *Replay, o Options) map[int]*Probe {
 	return probes
 }
 
+func TestPlanOnlyStatementIsNotCalledButStillRejected(t *testing.T) {
+	t.Parallel()
+	server, o := shop(t)
+	server.Exec(t, "postgres", "CREATE TABLE exports AS SELECT 1 AS id")
+	o.Statements = []Statement{{Text: "SELECT id FROM exports", Rate: 1}}
+	replay := newTestReplay(t, o)
+
+	o.PlanOnly = map[int]bool{0: true}
+	if p := probeEach(t, replay, o)[0]; len(p.Calls) != 0 || p.Plan == "" || len(p.Columns) != 1 {
+		t.Errorf("probe = %+v, want a plan and a column, but no call", p)
+	}
+	server.Exec(t, "postgres", "ALTER TABLE exports RENAME id TO number")
+	if p := probeEach(t, replay, o)[0]; p.Rejected == nil {
+		t.Errorf("probe after a rename = %+v, want a rejection", p)
+	}
+}
+
 func TestStatementsRunAfterNormalizationHasRemovedTheirTypes(t *testing.T) {
 	t.Parallel()
 	texts, err := os.ReadFile("testdata/constants.sql")

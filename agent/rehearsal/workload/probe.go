@@ -152,7 +152,7 @@ func (r *Replay) probeAs(ctx context.Context, o Options, c caller, statements []
 
 		p := &Probe{Index: i, Text: r.l.recipes[i].Text, Rejected: refused}
 		if refused == nil {
-			if p, err = r.probeStatement(ctx, conn, i); err != nil {
+			if p, err = r.probeStatement(ctx, conn, i, o.PlanOnly[i]); err != nil {
 				return err
 			}
 		}
@@ -167,6 +167,9 @@ func (r *Replay) probeAs(ctx context.Context, o Options, c caller, statements []
 	return nil
 }
 
+// TimedOut reports whether the statement's first call took too long, which is then its only one.
+func (p *Probe) TimedOut() bool { return len(p.Calls) > 0 && p.Calls[0].TimedOut }
+
 func (p *Probe) failures() int64 {
 	if p.Rejected != nil {
 		return probeCalls + 1
@@ -176,16 +179,21 @@ func (p *Probe) failures() int64 {
 
 // probeStatement checks deferred constraints at once, unless that makes calls of the first probe fail. Such a statement
 // needs the rest of its transaction.
-func (r *Replay) probeStatement(ctx context.Context, conn *pgx.Conn, index int) (*Probe, error) {
+func (r *Replay) probeStatement(ctx context.Context, conn *pgx.Conn, index int, planOnly bool) (*Probe, error) {
+	calls := r.calls[index]
+	if planOnly {
+		calls = nil
+	}
+
 	deferred, known := r.deferred[index]
 	p := &Probe{Index: index, Text: r.l.recipes[index].Text, Deferred: deferred}
-	if err := r.probe(ctx, conn, p); err != nil || known {
+	if err := r.probe(ctx, conn, p, calls); err != nil || known {
 		return p, err
 	}
 
 	if slices.ContainsFunc(p.Calls, func(c Outcome) bool { return c.Err != nil }) {
 		unchecked := &Probe{Index: index, Text: p.Text, Deferred: true}
-		if err := r.probe(ctx, conn, unchecked); err != nil {
+		if err := r.probe(ctx, conn, unchecked, calls); err != nil {
 			return nil, err
 		}
 		if unchecked.Result().Failed() < p.Result().Failed() {
@@ -196,7 +204,7 @@ func (r *Replay) probeStatement(ctx context.Context, conn *pgx.Conn, index int) 
 	return p, nil
 }
 
-func (r *Replay) probe(ctx context.Context, conn *pgx.Conn, p *Probe) error {
+func (r *Replay) probe(ctx context.Context, conn *pgx.Conn, p *Probe, calls [][][]byte) error {
 	// A migration can change the types of parameters, so they are inferred again.
 	s := r.l.recipes[p.Index].Statement
 	types, err := r.l.infer(ctx, conn.PgConn(), s)
@@ -224,7 +232,7 @@ func (r *Replay) probe(ctx context.Context, conn *pgx.Conn, p *Probe) error {
 	if _, err := conn.Exec(ctx, "SAVEPOINT call"); err != nil {
 		return err
 	}
-	if err := p.makeCalls(ctx, r.l.o.Meter, conn, s.SQL, r.calls[p.Index], types); err != nil {
+	if err := p.makeCalls(ctx, r.l.o.Meter, conn, s.SQL, calls, types); err != nil {
 		return err
 	}
 	if err := p.readLocks(ctx, conn); err != nil {

@@ -83,7 +83,11 @@ type Options struct {
 	// may not be allowed to see these values. It may be nil.
 	States func(ctx context.Context, table uint32) States
 
-	Memo     Memo // requires RollBack, because it repeats the keys of new rows; may be nil
+	Memo Memo // requires RollBack, because it repeats the keys of new rows; may be nil
+
+	// PlanOnly has the indexes of the statements that Probe prepares and plans, but does not call.
+	PlanOnly map[int]bool
+
 	RollBack bool // roll back every write, which then takes its locks but leaves the rows unchanged
 
 	Goal *Goal           // checked by Run; may be nil

@@ -96,10 +96,13 @@ func (x reach) influenceOn(c *Comparison) influence {
 	return touched
 }
 
-// ranAlike reports whether a statement had the same plan and the same errors before and after the change.
+// ranAlike reports whether a statement had the same plan and the same errors before and after the change. One that timed
+// out before is only planned afterward.
 func (c *Comparison) ranAlike() bool {
-	return c.Kind == Replayed && c.Before.Plan != "" && c.Before.Plan == c.After.Plan &&
-		errorCodes(c.Before.Result()) == errorCodes(c.After.Result())
+	if c.Kind != Replayed || c.Before.Plan == "" || c.Before.Plan != c.After.Plan {
+		return false
+	}
+	return c.Before.TimedOut() || errorCodes(c.Before.Result()) == errorCodes(c.After.Result())
 }
 
 // objectsOf returns the names of the relations and functions that a statement uses. Its locks show those behind functions,

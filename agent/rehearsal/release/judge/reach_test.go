@@ -27,6 +27,10 @@ func TestPoorReplayMattersOnlyIfTheChangeCanAffectTheStatement(t *testing.T) {
 	isTriggerOf := func(table string) edit { return func(r *Record) { r.Owners = Owners{"f": {table}} } }
 	findsFewRows := func(r *Record) { r.Projection.Statements[0].Rows = 11 }
 	alwaysFails := all(callsBefore(4, failure("22012")), callsAfter(4, failure("22012")))
+	isOnlyPlanned := func(r *Record) {
+		r.Before[0].Calls = []workload.Outcome{{TimedOut: true}}
+		r.Compared[0].After.Calls = nil
+	}
 
 	checkVerdicts(t, Script, []verdictCase{
 		{"skipped on the same table", skipped("TABLE orders"), unknown, "was not run"},
@@ -47,6 +51,8 @@ func TestPoorReplayMattersOnlyIfTheChangeCanAffectTheStatement(t *testing.T) {
 			func(r *Record) { r.Steps[0].Facts.Referenced["orders"] = true }), unknown, "above all"},
 		{"few rows of another table", all(findsFewRows, statementText("TABLE users")), pass, ""},
 		{"always fails, and a new index", all(alwaysFails, adds(onOrders("index"))), pass, "judged 0 of 1"},
+		{"timed out, and a new column", all(isOnlyPlanned, adds(onOrders("column"))), pass, "judged 0 of 1"},
+		{"timed out, and a new trigger", all(isOnlyPlanned, adds(onOrders("trigger"))), unknown, "before the migration too"},
 	})
 }
 
