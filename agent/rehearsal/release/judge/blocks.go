@@ -150,17 +150,9 @@ func (j *judgment) needsLockTimeout() bool {
 	})
 }
 
-// stepVerdict returns the verdict on a step so far. An error that was retried does not count, so it hides no block.
-func (j *judgment) stepVerdict(step int) string {
-	if j.blocks[step] == "" && !j.refused {
-		return ""
-	}
-	return j.report.Steps[step].Verdict
-}
-
 func (j *judgment) recordBlock(step int, verdict, problem string) {
 	s := &j.report.Steps[step]
-	if known := j.stepVerdict(step); known == rehearsal.Fail || known == verdict {
+	if s.Verdict == rehearsal.Fail || s.Verdict == verdict {
 		return
 	}
 

@@ -103,6 +103,13 @@ func checkVerdicts(t *testing.T, kind Kind, cases []verdictCase) {
 			if got.Verdict != c.verdict || !strings.Contains(text, c.want) {
 				t.Errorf("got %s: %swant %s with %q", got.Verdict, text, c.verdict, c.want)
 			}
+			if details := fmt.Sprint(got.Details()); strings.Count(details, "lock_timeout") > 1 {
+				t.Errorf("remarks = %s, want at most one on lock_timeout", details)
+			}
+			isFailed := func(s rehearsal.Step) bool { return s.Verdict == fail }
+			if got.Verdict == pass && slices.ContainsFunc(got.Steps, isFailed) {
+				t.Errorf("steps of a pass = %+v, want none that failed", got.Steps)
+			}
 
 			original := healthyRecord(kind)
 			c.edit(&original)

@@ -19,16 +19,9 @@ const notApplied = "the migration was not applied completely"
 
 // judgeScript decides whether the script has applied its migration to the copy.
 func (j *judgment) judgeScript() {
-	for i, s := range j.Steps {
-		if s.Err != nil {
-			j.report.Steps[i].Verdict = rehearsal.Fail
-		}
-	}
-
-	if j.FailedByOmission() {
-		j.report.Steps[j.ErrStep].Verdict = ""
-	} else {
-		j.refused = j.Err != nil
+	j.refused = j.Err != nil && !j.FailedByOmission()
+	if j.refused { // errors that were retried are only noted
+		j.report.Steps[j.ErrStep].Verdict = rehearsal.Fail
 	}
 	if !j.refused && j.Parsed.OmitsStep() {
 		j.object("omitted step", objection{rehearsal.Unknown, notApplied, risk.OmittedReason, ""})

@@ -81,6 +81,7 @@ func judgeQueues(j *judgment) {
 
 	if remark != "" {
 		j.addDetail("%s, so deploy it with a short lock_timeout and retries", remark)
+		j.advisesLockTimeout = true
 	}
 }
 
