@@ -2,6 +2,7 @@ package release
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -11,8 +12,10 @@ import (
 	"foreshadow/forecast/risk"
 )
 
-// maxSpans is the number of statements, waits and locks in a timeline. The longest are kept.
-const maxSpans = 100
+const (
+	maxSpans      = 100 // statements, waits and locks in a timeline; the longest are kept
+	maxOtherLocks = 2   // of a step, besides its strongest; a step can lock thousands of partitions
+)
 
 type spanKey struct {
 	kind string // of the event
@@ -59,23 +62,29 @@ func (w *lockWatch) recordLockSpans(l *lockTimes) {
 	}
 }
 
-// isNotable reports whether a lock belongs in the timeline. That is a step's strongest lock, and any lock for changing
-// a table that the strongest does not cover.
-func (w *lockWatch) isNotable(key spanKey, held time.Duration) bool {
+// locksAnotherTable reports whether a lock is for changing a table, and is not covered by its step's strongest lock.
+func (w *lockWatch) locksAnotherTable(key spanKey) bool {
 	strongest := w.strongest[key.step]
-	if key.lockName == strongest.lockName {
-		return true
-	}
-	isCovered := key.relation == strongest.relation && held <= strongest.held()
+	isCovered := key.relation == strongest.relation && w.spans[key].longest <= strongest.held()
 	return key.onTable() && key.mode >= risk.RowExclusive && !isCovered
 }
 
 // events returns the migration's part of the timeline, after the watch has stopped.
 func (w *lockWatch) events(origin time.Time) (events []rehearsal.Event) {
-	for key, s := range w.spans {
-		if key.kind == rehearsal.EventLock && !w.isNotable(key, s.longest) {
-			continue
+	longestFirst := slices.SortedFunc(maps.Keys(w.spans), func(a, b spanKey) int {
+		return cmp.Or(cmp.Compare(w.spans[b].longest, w.spans[a].longest), cmp.Compare(a.relation, b.relation))
+	})
+
+	otherLocks := map[int]int{} // by step
+	for _, key := range longestFirst {
+		if key.kind == rehearsal.EventLock && key.lockName != w.strongest[key.step].lockName {
+			if otherLocks[key.step] == maxOtherLocks || !w.locksAnotherTable(key) {
+				continue
+			}
+			otherLocks[key.step]++
 		}
+
+		s := w.spans[key]
 		e := rehearsal.Event{Kind: key.kind, Step: key.step + 1, Relation: key.relation, Count: s.count,
 			Start: rehearsal.Milliseconds(s.start.Sub(origin)), End: rehearsal.Milliseconds(s.end.Sub(origin)),
 			Max: rehearsal.Milliseconds(s.longest)}
@@ -84,8 +93,6 @@ func (w *lockWatch) events(origin time.Time) (events []rehearsal.Event) {
 		}
 		events = append(events, e)
 	}
-
-	slices.SortFunc(events, func(a, b rehearsal.Event) int { return cmp.Compare(b.Max, a.Max) })
 	return events[:min(len(events), maxSpans)]
 }
 

@@ -75,6 +75,14 @@ func TestLockTimeoutRetriesTheWholeTransaction(t *testing.T) {
 		t.Errorf("got SQLSTATE %q and %+v, want 3 steps, the first holding its lock during the second", code, steps)
 	}
 
+	server.Exec(t, "postgres", `CREATE TABLE visits (day int) PARTITION BY LIST (day); DO $$ BEGIN FOR i IN 1..20 LOOP
+		EXECUTE format('CREATE TABLE visits_%s PARTITION OF visits FOR VALUES IN (%1$s)', i); END LOOP; END $$`)
+	run("ALTER TABLE visits ADD a int", releaseOptions{transaction: "on"})
+	locks := slices.DeleteFunc(events, func(e rehearsal.Event) bool { return e.Kind != rehearsal.EventLock })
+	if len(locks) != 3 {
+		t.Errorf("timeline has the locks %+v, want 3 of the 21", locks)
+	}
+
 	if _, code = run("ALTER TABLE orders ADD b int; CREATE INDEX CONCURRENTLY ON orders (b)",
 		releaseOptions{transaction: "on"}); code != "25001" {
 		t.Errorf("CREATE INDEX CONCURRENTLY in a transaction: SQLSTATE %q, want 25001", code)
