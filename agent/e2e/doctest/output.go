@@ -15,7 +15,7 @@ var (
 	wrappedNotice = regexp.MustCompile(`(?m)^(NOTICE: .{100,})\n( [^|\n]+)$`)
 	number        = regexp.MustCompile(`\b\d+([.,]\d+)*\b`)
 	// Whether a call of the load arrives while a migration briefly holds a lock is a matter of chance.
-	briefBlock = regexp.MustCompile(`; blocked \d+ calls, the longest for [\d.]+ ms`)
+	briefBlock = regexp.MustCompile(`; blocked calls: \d+, the longest for [\d.]+ ms`)
 )
 
 // variableParts differ from run to run. Each has its own placeholder, so that a size cannot pass for a duration.

@@ -79,26 +79,38 @@ func (r *Report) Diagnosis() diagnosis {
 	return d
 }
 
-// citedStep returns the step of the change, or the new statement, with which the cause begins.
+// citedStep returns the step of the change, or the new statement, with which the cause begins. A step can be at fault
+// without a verdict of its own, as when captured rows violate its constraint; it must then be the only one that matches.
 func (r *Report) citedStep() *Step {
+	var matches []*Step
 	for i, s := range r.Steps {
 		isCited := strings.HasPrefix(r.Cause, s.Name()+" ") || strings.HasPrefix(r.Cause, s.Name()+": ")
-		if isCited && s.Statement != nil && s.Verdict != nil && s.Phase != phaseStatement {
+		if !isCited || s.Statement == nil {
+			continue
+		}
+		if s.Verdict != nil && s.Phase != phaseStatement {
 			return &r.Steps[i]
 		}
+		matches = append(matches, &r.Steps[i])
+	}
+
+	if len(matches) == 1 && matches[0].isOfChange() {
+		return matches[0]
 	}
 	return nil
 }
 
-// onlyChange returns the step that has broken a statement of the application, if no other can have done it.
+// onlyChange returns the step that has failed the test or affected a statement of the application, if no other can have
+// done it.
 func (r *Report) onlyChange() *Step {
 	isChange := func(s Step) bool {
 		return s.isOfChange() && s.Statement != nil && lexer.TransactionControl(*s.Statement) == lexer.NoControl && !s.isSetting()
 	}
 	isCited := func(s Step) bool { return s.Phase == phaseStatement && strings.HasPrefix(r.Cause, s.Name()) }
+	isDueToChange := r.Verdict == Fail && r.Kind == kindRelease || slices.ContainsFunc(r.Steps, isCited)
 
 	i := slices.IndexFunc(r.Steps, isChange)
-	if i < 0 || slices.ContainsFunc(r.Steps[i+1:], isChange) || !slices.ContainsFunc(r.Steps, isCited) {
+	if i < 0 || slices.ContainsFunc(r.Steps[i+1:], isChange) || !isDueToChange {
 		return nil
 	}
 	return &r.Steps[i]
@@ -106,11 +118,14 @@ func (r *Report) onlyChange() *Step {
 
 // isExplained reports whether the diagnosis already says what a step says.
 func (r *Report) isExplained(s Step) bool {
+	if s.Verdict == nil {
+		return false
+	}
 	if cited := r.citedStep(); cited != nil && *cited == s {
 		return true
 	}
 	isAboutCause := s.Statement == nil || strings.HasPrefix(r.Cause, s.Name())
-	return s.Verdict != nil && isAboutCause && strings.Contains(r.Reason, strings.TrimSuffix(value(s.Detail), "."))
+	return isAboutCause && strings.Contains(r.Reason, strings.TrimSuffix(value(s.Detail), "."))
 }
 
 // locateSteps sets the file and the line of the steps that a report can point to.

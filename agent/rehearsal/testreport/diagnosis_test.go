@@ -89,6 +89,53 @@ func TestMarkdownFoldsScriptsAndDetails(t *testing.T) {
 	}
 }
 
+func TestTerminalShowsTheVerdictAgainAfterALongScript(t *testing.T) {
+	t.Parallel()
+	r, _ := blockingReport(t)
+	var out strings.Builder
+	if err := r.Print(&out, "text", 200); err != nil {
+		t.Fatal(err)
+	}
+	if _, end, _ := strings.Cut(out.String(), "END;\n\n"); !strings.HasPrefix(end, "fail: ") || !strings.Contains(end, "Cause: ") {
+		t.Errorf("text after the script = %q, want the verdict and its cause", end)
+	}
+}
+
+func TestPassCallsNoStatementUnknown(t *testing.T) {
+	t.Parallel()
+	r := &Report{Kind: kindRelease, Verdict: Pass, Reason: "all is well.",
+		Steps: []Step{{Phase: phaseStatement, Statement: new("CALL export()"), Verdict: new(Unknown), Detail: new("was not run")}}}
+	for _, format := range []string{"text", "markdown"} {
+		if got := printed(t, r, format); strings.Contains(got, Unknown) || !strings.Contains(got, "not judged") {
+			t.Errorf("%s = %s, want the statement as not judged", format, got)
+		}
+	}
+}
+
+func TestStepAtFaultIsLocatedWithoutItsOwnVerdict(t *testing.T) {
+	t.Parallel()
+	const notNull, truncate = "ALTER TABLE a ALTER b SET NOT NULL", "TRUNCATE a"
+	for name, c := range map[string]struct {
+		statements []string
+		cause      string
+		wantLine   int64
+	}{
+		"cited step":             {[]string{truncate, notNull}, notNull + ": captured rows violate it", 2},
+		"two equal steps":        {[]string{notNull, notNull}, notNull + ": captured rows violate it", 0},
+		"loss by the only step":  {[]string{"SET lock_timeout = 5", truncate}, "9 rows are deleted", 2},
+		"loss by one of several": {[]string{truncate, notNull}, "9 rows are deleted", 0},
+	} {
+		r := &Report{Kind: kindRelease, Verdict: Fail, Reason: "it fails. Cause: " + c.cause + ". Next: Correct it."}
+		for _, statement := range c.statements {
+			r.Steps = append(r.Steps, Step{Phase: phaseMigration, Statement: &statement})
+		}
+		r.locateSteps(readPlan(t, map[string]string{"1.sql": strings.Join(c.statements, ";\n")}))
+		if got := value(r.Diagnosis().Step).Line; got != c.wantLine {
+			t.Errorf("%s: line = %d, want %d", name, got, c.wantLine)
+		}
+	}
+}
+
 func TestAnnotationNamesTheLineAndStaysOneCommand(t *testing.T) {
 	t.Parallel()
 	r, dir := blockingReport(t)

@@ -90,9 +90,9 @@ func (r *Report) page() page {
 	switch {
 	case p.Chart != nil || r.Kind == "":
 	case r.Kind == kindRelease:
-		p.NoTimeline = "No timeline was recorded. It needs a migration, and an agent of a release after 0.3.0."
+		p.NoTimeline = "No timeline was recorded. It needs a migration, and an agent of release 0.4.0 or later."
 	case r.Kind == kindLoad:
-		p.NoTimeline = "No timeline was recorded. It needs a run at one load factor, and an agent of a release after 0.3.0."
+		p.NoTimeline = "No timeline was recorded. It needs a run at one load factor, and an agent of release 0.4.0 or later."
 	default:
 		p.NoTimeline = "Only migrations and load tests have a timeline."
 		p.ShowSteps = true

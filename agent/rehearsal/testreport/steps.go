@@ -51,7 +51,7 @@ func (s Step) Measurements() string {
 		parts = append(parts, fmt.Sprintf("held %s for %s", *s.Lock, units.Milliseconds(value(s.Held))))
 	}
 	if value(s.Blocked) > 0 {
-		parts = append(parts, fmt.Sprintf("blocked %d calls, the longest for %s", *s.Blocked, units.Milliseconds(value(s.LongestBlock))))
+		parts = append(parts, fmt.Sprintf("blocked calls: %d, the longest for %s", *s.Blocked, units.Milliseconds(value(s.LongestBlock))))
 	}
 	if value(s.Rewritten) > 0 {
 		parts = append(parts, "rewrote "+units.Size(*s.Rewritten))
@@ -164,13 +164,20 @@ func (r *Report) NewStatements() []Step {
 	return slices.DeleteFunc(r.stepsOf(phaseQuery), r.isExplained)
 }
 
-// Label returns a new statement's verdict, or "note" for one that passes.
-func (s Step) Label() string {
-	if value(s.Verdict) == Pass {
+// Label returns the word that introduces a finding on a statement, which must not contradict the verdict.
+func (r *Report) Label(s Step) string {
+	switch verdict := value(s.Verdict); {
+	case verdict == Pass:
 		return "note"
+	case verdict == Unknown && r.Verdict == Pass:
+		return "not judged"
+	default:
+		return verdict
 	}
-	return value(s.Verdict)
 }
+
+// IsForTerminal reports whether the text is printed to a terminal, where a long script scrolls the verdict away.
+func (r *Report) IsForTerminal() bool { return r.width > 0 }
 
 // Lines returns the lines of a step's detail.
 func (s Step) Lines() []string { return strings.Split(value(s.Detail), "\n") }
