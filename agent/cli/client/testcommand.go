@@ -202,10 +202,12 @@ func (c testCommand) test(ctx context.Context, t terminal.Streams) (_ *testrepor
 }
 
 // dialForTest connects to the agent. Of its notices, it prints only what a test waits for, because the report has
-// the verdict. It prints nothing into the report's own file, where scripts expect the verdict in the first line.
+// the verdict. It prints nothing into the report's own file, where scripts expect the verdict in the first line. With
+// annotations, that file is the log of a CI job instead.
 func (c testCommand) dialForTest(ctx context.Context, t terminal.Streams) (*pgx.Conn, error) {
+	showsWaits := !t.AreMerged() || c.AnnotationsFile != ""
 	return c.Dial(ctx, "", func(_ *pgconn.PgConn, notice *pgconn.Notice) {
-		if strings.HasPrefix(notice.Message, "waiting for ") && !t.AreMerged() {
+		if strings.HasPrefix(notice.Message, "waiting for ") && showsWaits {
 			fmt.Fprintln(t.Err, "foreshadow:", notice.Message)
 		}
 	})
