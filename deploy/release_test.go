@@ -30,7 +30,7 @@ func newCheckout(t *testing.T) checkout {
 		c.write(t, script, string(text))
 	}
 	c.write(t, "agent/cli/version.go", `var version = "1.2.3"`)
-	c.write(t, "CHANGELOG.md", "# Changelog\n## 1.2.3\n### Added\nnew\n## 1.2.2\nold\n")
+	c.write(t, "CHANGELOG.md", "# Changelog\n## 1.2.3\n### Added\n- new\n  item\n## 1.2.2\nold\n")
 	c.write(t, "bin/gh", `{ echo "$@"; cat; } >gh.log`)
 	c.write(t, clientName+"/foreshadow", "echo mock client")
 
@@ -99,7 +99,7 @@ func TestPublishReleasesNewVersionWithItsFilesAndNotes(t *testing.T) {
 
 	c.mustRun(t, "bash scripts/publish")
 	want := "release create v1.2.3 --target " + c.mustRun(t, "git rev-parse HEAD") +
-		" --title Foreshadow 1.2.3 --notes-file - dist/SHA256SUMS " + clientArchive + "\n### Added\nnew\n"
+		" --title Foreshadow 1.2.3 --notes-file - dist/SHA256SUMS " + clientArchive + "\n### Added\n- new item\n"
 	if got := c.read(t, "gh.log"); got != want {
 		t.Errorf("call of gh = %q, want %q", got, want)
 	}
@@ -135,7 +135,8 @@ func TestPublishRefusesAnythingButNewIntactRelease(t *testing.T) {
 func TestActionInstallsClientWithRightChecksum(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t)
-	for _, checksum := range []string{"", fmt.Sprintf("%x", sha256.Sum256([]byte(c.read(t, clientArchive))))} {
+	right := fmt.Sprintf("%x", sha256.Sum256([]byte(c.read(t, clientArchive))))
+	for _, checksum := range []string{"", right, "sha256:" + right} {
 		if out, err := c.install(t, "INPUT_CHECKSUM="+checksum); err != nil {
 			t.Fatalf("install with the checksum %q: %v\n%s", checksum, err, out)
 		}

@@ -46,7 +46,7 @@ fi
 
 download "$archive"
 actual=$(print_checksum "$archive" | cut -d' ' -f1)
-[ "$actual" = "$expected" ] || fail "$archive has the checksum $actual instead of $expected"
+[ "$actual" = "${expected#sha256:}" ] || fail "$archive has the checksum $actual instead of $expected"
 
 tar -xzf "$archive" "$name/foreshadow"
 echo "$directory/$name" >>"$GITHUB_PATH"
