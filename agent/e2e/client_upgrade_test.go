@@ -11,10 +11,16 @@ import (
 	"foreshadow/agent/postgres"
 )
 
-func TestClientWorksWithPreviousRelease(t *testing.T) {
+func TestClientWorksWithEarlierReleases(t *testing.T) {
 	t.Parallel()
+	for _, release := range recentReleases {
+		t.Run(release, func(t *testing.T) { checkClientWithRelease(t, release) })
+	}
+}
+
+func checkClientWithRelease(t *testing.T, release string) {
 	c := clientBuild{command: []string{buildClient(t)}, dir: t.TempDir()}
-	d := startDevOf(t, filepath.Join(*releases, "d4dfea7a"), "", "--init", "testdata/ci.setup.sql")
+	d := startDevOf(t, filepath.Join(*releases, release), "", "--init", "testdata/ci.setup.sql")
 	checkClientCommands(t, c, d)
 
 	bin, err := postgres.FindBinDir()

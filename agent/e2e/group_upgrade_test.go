@@ -72,9 +72,15 @@ func TestGroupUpgradeKeepsDecisions(t *testing.T) {
 	c.answers(t, "alice", "EXPORT SNAPSHOT early TO 'early'", "|signed|")
 }
 
-func TestGroupOfPreviousReleaseDecidesDuringUpgrade(t *testing.T) {
+func TestGroupOfEarlierReleaseDecidesDuringUpgrade(t *testing.T) {
 	t.Parallel()
-	g := startEarlierGroup(t, "d4dfea7a")
+	for _, release := range recentReleases {
+		t.Run(release, func(t *testing.T) { checkGroupUpgrade(t, release) })
+	}
+}
+
+func checkGroupUpgrade(t *testing.T, release string) {
+	g := startEarlierGroup(t, release)
 	g.a.dev.decide(t, "CREATE SNAPSHOT early AS OF '"+g.a.value(t, "alice", "shop", "SELECT now()")+"'")
 
 	for _, agent := range []*clusterAgent{g.b, g.a, g.c} {
