@@ -94,7 +94,7 @@ func TestUpgradeAndSettingsFlagsAreQuoted(t *testing.T) {
 
 func TestSyntaxErrorIsAnnotatedAtItsLine(t *testing.T) {
 	t.Parallel()
-	plan := readPlan(t, testCommand{}, map[string]string{"1_a.sql": "ALTER TABLE a ADD b int;\n\nALTER TABEL a ADD c int;\n"})
+	plan := readPlan(t, testCommand{Tool: "plain"}, map[string]string{"1_a.sql": "ALTER TABLE a ADD b int;\n\nALTER TABEL a ADD c int;\n"})
 	err := testCommand{}.checkSyntax(t.Context(), plan)
 	r := testCommand{}.reportError(terminal.Streams{Out: io.Discard, Err: io.Discard}, err)
 
