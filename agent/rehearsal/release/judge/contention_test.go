@@ -52,7 +52,7 @@ func TestRecurringLongTransactionsRequireALockTimeout(t *testing.T) {
 
 	checkVerdicts(t, Script, []verdictCase{
 		{"export", export, fail, "held for up to 15 s"},
-		{"short timeout", all(export, lastRequestTimesOut(time.Second)), pass, "retries"},
+		{"short timeout", all(export, lastRequestTimesOut(time.Second)), pass, "timeout may expire"},
 		{"long timeout", all(export, lastRequestTimesOut(5*time.Second)), fail, "Set lock_timeout below max_block"},
 		{"SHARE and readers", all(export, mode("ShareLock")), pass, ""},
 		{"SHARE and writers", all(export, mode("ShareLock"), sampledAges("lock.writers:orders", ages...)), fail, "SHARE"},
@@ -63,7 +63,7 @@ func TestRecurringLongTransactionsRequireALockTimeout(t *testing.T) {
 		{"job with TRUNCATE", all(export, sampledAges("lock.schema", ages...)), fail, "queue"},
 		{"no samples", requestsLock("orders", 1), pass, "Not checked: lock queues"},
 		{"short transactions", readers(0.9, 0.9, 0.9, 0.9), pass, ""},
-		{"one incident", readers(5, 15, 25, 35, 45, 55, 65, 0), pass, "held for up to"},
+		{"one incident", readers(5, 15, 25, 35, 45, 55, 65, 0), pass, "held for up to 65 s, so deploy it with a short"},
 		{"still open", readers(5, 15, 25, 35, 45, 55, 65), fail, "queue"},
 		{"finished job", readers(slices.Concat(ages, make([]float64, 15))...), pass, ""},
 		{"rare job", readers(slices.Repeat(append(make([]float64, 59), 5), 6)...), pass, "held for up to"},

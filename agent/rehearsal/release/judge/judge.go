@@ -55,7 +55,7 @@ type judgment struct {
 	warning    string          // sentences that follow a pass
 	fullSize   string          // the sentence with the estimates from a sample, which ends the reason
 
-	advisesLockTimeout bool // one of the details does
+	remarksOnQueue bool // one of the details names a lock request that may wait
 }
 
 // Decide judges a record, which it does not modify.
@@ -146,7 +146,7 @@ func (j *judgment) reportDetails() {
 	sentChanges := slices.ContainsFunc(j.Steps, func(s Step) bool { return s.IsChange })
 	n.AddIf(j.Kind == Command && j.CommandSucceeded() && !sentChanges,
 		"the command sent only queries, so it may have had no migration to apply")
-	if j.report.Verdict == rehearsal.Pass && !j.advisesLockTimeout {
+	if j.report.Verdict == rehearsal.Pass && !j.remarksOnQueue {
 		n.AddIf(j.needsLockTimeout(), "an unusually long transaction would make calls queue, so set lock_timeout")
 	}
 	n.AddIf(j.Kind.ChangesServer() && compared, "statements with a changed plan: %d; with compared results: %d of %d",

@@ -68,8 +68,12 @@ func judgeQueues(j *judgment) {
 		cause := fmt.Sprintf("%s needs %s on %s, which transactions on the primary have held for up to %s",
 			rehearsal.OneLine(j.Steps[r.Step].Text), h.Mode, r.Table, units.Seconds(longest))
 		mayGiveUp := r.givesUpWithin(j.MaxBlock) || r.Mode == "" && slices.ContainsFunc(j.Steps, setsLockTimeout)
-		if share < queueShare || mayGiveUp {
-			remark = cause
+		if mayGiveUp {
+			remark = cause + ", so its timeout may expire, and the deployment then needs retries"
+			continue
+		}
+		if share < queueShare {
+			remark = cause + ", so deploy it with a short lock_timeout and retries"
 			continue
 		}
 
@@ -80,8 +84,8 @@ func judgeQueues(j *judgment) {
 	}
 
 	if remark != "" {
-		j.addDetail("%s, so deploy it with a short lock_timeout and retries", remark)
-		j.advisesLockTimeout = true
+		j.addDetail("%s", remark)
+		j.remarksOnQueue = true
 	}
 }
 
