@@ -25,7 +25,7 @@ var foreignNames = []string{
 	// Files in a user's repository
 	".github/actions/foreshadow", ".gitlab-ci.yml",
 	"1_a.up.sql", "1_a.down.sql", "1_a_down.sql", "1.undo.a.sql", "rollback/1_a.sql", "V1__a.sql", "1_a/up.sql",
-	"1_a/migration.sql",
+	"1_a/migration.sql", "migration.sql",
 	// Results of builds, and placeholders
 	"*.cdx.json", "dist/*.oci.tar", "dist/foreshadow-client_VERSION_SYSTEM_ARCH", "TABLE.csv.gz", "vVERSION",
 }
