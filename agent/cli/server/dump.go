@@ -137,7 +137,7 @@ func (d *dump) readOutput(ctx context.Context, input io.Reader, env []string, pr
 	closeInput := d.close
 	d.close = func() {
 		cancel()
-		output.Close()
+		_ = output.Close() // a pipe's Close cannot fail
 		closeInput()
 		<-done
 	}
