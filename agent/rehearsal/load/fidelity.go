@@ -1,6 +1,7 @@
 package load
 
 import (
+	"fmt"
 	"slices"
 
 	"foreshadow/agent/rehearsal"
@@ -76,7 +77,8 @@ func (p *Projection) Line(phase string, s workload.Result, n rehearsal.Notes) re
 	b, calls := p.baseline(s.Index), s.Calls-s.Failed()
 	if b != nil && calls > 0 {
 		matched, _ := b.Compare(s.Rows, calls)
-		n.AddIf(!matched, "%.3g rows per call, %.3g on the primary", float64(s.Rows)/float64(calls), b.RowsPerCall)
+		n.AddIf(!matched, "%s rows per call, %s on the primary", formatRows(float64(s.Rows)/float64(calls)),
+			formatRows(b.RowsPerCall))
 	}
 	return rehearsal.Statement{Phase: phase, Text: s.Text, Calls: s.Calls, Errors: s.Failed(), Rows: s.Rows,
 		P50: rehearsal.Milliseconds(s.P50),
@@ -85,4 +87,12 @@ func (p *Projection) Line(phase string, s workload.Result, n rehearsal.Notes) re
 
 func (p *Projection) Skipped(phase string, s workload.Skipped) rehearsal.Statement {
 	return rehearsal.Statement{Phase: phase, Text: p.text(s), Note: "not run: " + s.Reason, Primary: p.baseline(s.Index)}
+}
+
+// formatRows formats an average number of rows. Large numbers have no fraction and no exponent.
+func formatRows(rows float64) string {
+	if rows >= 100 {
+		return fmt.Sprintf("%.0f", rows)
+	}
+	return fmt.Sprintf("%.3g", rows)
 }

@@ -65,7 +65,7 @@ func (r *Report) Diagnosis() diagnosis {
 		}
 	case r.Cause != "":
 		d.Evidence = []string{r.Cause}
-		d.Step = r.onlyChange()
+		d.Step = cmp.Or(r.blamedStep(), r.onlyChange())
 	}
 
 	for _, advice := range r.Advice() {
@@ -100,6 +100,17 @@ func (r *Report) citedStep() *Step {
 	return nil
 }
 
+// blamedStep returns the step to which the agent attributes a failure whose cause does not name it.
+func (r *Report) blamedStep() *Step {
+	for i, s := range r.Steps {
+		hasSummary := r.Summary != "" && strings.Contains(value(s.Detail), r.Summary)
+		if hasSummary && s.isOfChange() && s.Statement != nil && s.Verdict != nil {
+			return &r.Steps[i]
+		}
+	}
+	return nil
+}
+
 // onlyChange returns the step that has failed the test or affected a statement of the application, if no other can have
 // done it.
 func (r *Report) onlyChange() *Step {
@@ -121,7 +132,7 @@ func (r *Report) isExplained(s Step) bool {
 	if s.Verdict == nil {
 		return false
 	}
-	if cited := r.citedStep(); cited != nil && *cited == s {
+	if atFault := cmp.Or(r.citedStep(), r.blamedStep()); atFault != nil && *atFault == s {
 		return true
 	}
 	isAboutCause := s.Statement == nil || strings.HasPrefix(r.Cause, s.Name())

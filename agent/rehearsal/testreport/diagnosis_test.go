@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -180,6 +181,31 @@ func TestBrokenStatementPointsToAChangeOnlyIfThereIsNoOther(t *testing.T) {
 		got := printed(t, r, "text")
 		if strings.Contains(got, "1.sql:2\n   | "+rename) != wantsPlace || strings.Count(got, "fails afterward") != 1 {
 			t.Errorf("report after %s = %q, want the evidence once, and a place: %t", other, got, wantsPlace)
+		}
+	}
+}
+
+func TestBlamedStepIsLocatedAmongSeveral(t *testing.T) {
+	t.Parallel()
+	const other, rename = "DROP TABLE d", "ALTER TABLE a RENAME b TO c"
+	r := &Report{Kind: kindRelease, Verdict: Fail, Reason: "it breaks. Cause: SELECT b FROM a fails afterward.",
+		Steps: []Step{{Phase: phaseMigration, Statement: new(other)},
+			{Phase: phaseMigration, Statement: new(rename), Verdict: new(Fail), Detail: new("it breaks")}}}
+	r.locateSteps(readPlan(t, map[string]string{"1.sql": other + ";\n" + rename}))
+
+	got := printed(t, r, "text")
+	if !strings.Contains(got, "1.sql:2\n   | "+rename) || strings.Count(got, rename) != 1 || len(r.Annotations()) != 1 {
+		t.Errorf("report = %q with annotations %q, want the step once, with its place", got, r.Annotations())
+	}
+}
+
+func TestUnjudgedStatementsAreAllListedOnlyWithoutAVerdict(t *testing.T) {
+	t.Parallel()
+	unjudged := Step{Phase: phaseStatement, Statement: new("TABLE a"), Verdict: new(Unknown), Detail: new("was not run")}
+	for verdict, want := range map[string]int{Pass: maxUnjudged, Fail: maxUnjudged, Unknown: 8} {
+		got := printed(t, &Report{Kind: kindRelease, Verdict: verdict, Reason: "it is so.", Steps: slices.Repeat([]Step{unjudged}, 8)}, "text")
+		if strings.Count(got, "TABLE a") != want || strings.Contains(got, "More statements") != (want < 8) {
+			t.Errorf("report = %q, want %d statements, and a remark on the rest", got, want)
 		}
 	}
 }

@@ -99,7 +99,7 @@ func (r *Report) page() page {
 	}
 
 	p.Plans, p.PlansNotes = r.planChanges()
-	p.Findings = slices.Concat(r.Findings(), r.NewStatements())
+	p.Findings = slices.Concat(r.MainFindings(), r.NewStatements())
 	for _, s := range r.Details() {
 		if s.Detail != nil {
 			p.Remarks = append(p.Remarks, *s.Detail)
@@ -159,11 +159,20 @@ func (r *Report) planChanges() (changes []planChange, notes []string) {
 		changes = append(changes, c)
 	}
 
+	// The note of a statement with a finding begins with that finding.
+	rank := func(c planChange) int {
+		if strings.HasPrefix(c.Note, notePlanChanged) {
+			return 1
+		}
+		return 0
+	}
+	slices.SortStableFunc(changes, func(a, b planChange) int { return rank(a) - rank(b) })
+
 	switch {
 	case planned == 0:
 		notes = append(notes, "No plan is available. Plans are visible only with the privileges of pg_read_all_stats.")
 	case len(changes) == 0:
-		notes = append(notes, fmt.Sprintf("No plan has changed. Statements with a plan: %d of %d.", planned, len(after)))
+		notes = append(notes, fmt.Sprintf("The change has affected no plan. Statements with a plan: %d of %d.", planned, len(after)))
 	case len(changes) > maxPlans:
 		notes = append(notes, fmt.Sprintf("%d more are in foreshadow.rehearsal_statements.", len(changes)-maxPlans))
 	}

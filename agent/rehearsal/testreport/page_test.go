@@ -84,7 +84,7 @@ func TestPageSaysWhatIsNotAvailable(t *testing.T) {
 		"Only approvers and the login":    func(r *Report) { r.Reason = "" },
 		"holds SHARE on another relation": func(r *Report) { r.Timeline[1].Relation = nil },
 		"privileges of pg_read_all_stats": func(r *Report) { r.Statements[1].Plan = nil },
-		"No plan has changed":             func(r *Report) { r.Statements[1].Note = nil },
+		"has affected no plan":            func(r *Report) { r.Statements[1].Note = nil },
 		"did not run before the change":   func(r *Report) { r.Statements = r.Statements[1:] },
 		"<dd>no agent</dd>":               func(r *Report) { *r = Report{Verdict: Unknown, Reason: "no agent"} },
 	} {

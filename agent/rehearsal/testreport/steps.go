@@ -20,6 +20,9 @@ const notableMilliseconds = 100
 // maxInlineLines limits the script that precedes the steps. A longer one would hide them.
 const maxInlineLines = 8
 
+// maxUnjudged limits the statements that were not judged in a report that has a verdict nevertheless.
+const maxUnjudged = 3
+
 // maxNameLength is the length to which the agent shortens statements in a reason.
 const maxNameLength = 160
 
@@ -75,6 +78,19 @@ func (r *Report) Advice() []Step { return r.stepsOf(phaseAdvice) }
 func (r *Report) Findings() []Step {
 	return slices.DeleteFunc(r.stepsOf(phaseStatement), r.isExplained)
 }
+
+// MainFindings returns the Findings that a reader needs. Those that were not judged come last.
+func (r *Report) MainFindings() []Step {
+	findings := r.Findings()
+	first := slices.IndexFunc(findings, func(s Step) bool { return value(s.Verdict) == Unknown })
+	if first < 0 || r.Verdict == Unknown {
+		return findings
+	}
+	return findings[:min(len(findings), first+maxUnjudged)]
+}
+
+// OmitsFindings reports whether MainFindings leaves out some.
+func (r *Report) OmitsFindings() bool { return len(r.MainFindings()) < len(r.Findings()) }
 
 // Details returns the remarks that do not affect the verdict.
 func (r *Report) Details() []Step { return r.stepsOf(phaseDetail) }

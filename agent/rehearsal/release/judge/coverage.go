@@ -25,9 +25,10 @@ const (
 // judgedStatement is a statement of the load with its finding.
 type judgedStatement struct {
 	finding
-	text    string
-	query   facts.Query
-	primary *rehearsal.Baseline // nil if the user supplied the statement
+	comparison *Comparison
+	text       string
+	query      facts.Query
+	primary    *rehearsal.Baseline // nil if the user supplied the statement
 
 	id, calls string // see load.Projection.Identify
 }
@@ -114,10 +115,10 @@ func (j *judgment) judgeStatements() {
 	for _, i := range order {
 		c := j.Compared[i]
 		f := j.judgeStatement(c)
-		line := j.lineAfter(c, f)
+		line := j.lineAfter(c, f, j.influences[i])
 		j.report.Statements = append(j.report.Statements, line)
 
-		s := judgedStatement{finding: f, text: line.Text, query: j.queryOf(c), primary: line.Primary}
+		s := judgedStatement{finding: f, comparison: c, text: line.Text, query: j.queryOf(c), primary: line.Primary}
 		s.suspect = s.suspect && j.influences[i] != untouched
 		s.id, s.calls = j.Projection.Identify(i)
 		sum.byIndex[i] = s
@@ -156,14 +157,15 @@ func (j *judgment) judgeStatements() {
 	j.details = append(j.details, j.Projection.Omissions()...)
 }
 
-func (j *judgment) lineAfter(c *Comparison, f finding) rehearsal.Statement {
+func (j *judgment) lineAfter(c *Comparison, f finding, reached influence) rehearsal.Statement {
 	if c.Kind == NotRun {
 		return j.Projection.Skipped(PhaseAfter, c.Skipped)
 	}
 	n := rehearsal.Notes{f.problem}
 	n.AddIf(f.verdict == rehearsal.Unknown, "not judged")
 	n.AddIf(c.After.Result().Failed() > 0, "SQLSTATE %s", errorCodes(c.After.Result()))
-	n.AddIf(c.replanned(), NotePlanChanged)
+	isDueToChange := reached != untouched || f.verdict != rehearsal.Pass // the load's own writes change plans too
+	n.AddIf(c.replanned() && isDueToChange, NotePlanChanged)
 	n.AddIf(c.ResultChanged, "result changed")
 	n.AddIf(f.verdict == rehearsal.Pass && c.reshaped(), "columns changed")
 	return j.Projection.Line(PhaseAfter, c.After.Result(), n)

@@ -49,6 +49,8 @@ type judgment struct {
 	influences map[int]influence   // by statement
 	replayed   *rehearsal.Fidelity // of the statements that the change can affect; nil without a load
 
+	stepsAtFault map[string]int // by the summary of a failure whose cause names no step
+
 	objections []objection // other than blocking steps and failed statements
 	details    []string
 	unchecked  rehearsal.Notes // the checks that applied, but could not run
@@ -60,7 +62,8 @@ type judgment struct {
 
 // Decide judges a record, which it does not modify.
 func Decide(record Record, limits Limits) Result {
-	j := judgment{Record: record, Limits: limits, blocks: map[int]string{}, influences: map[int]influence{}}
+	j := judgment{Record: record, Limits: limits, blocks: map[int]string{}, influences: map[int]influence{},
+		stepsAtFault: map[string]int{}}
 	reach := newReach(&record)
 	for i, c := range record.Compared {
 		j.influences[i] = reach.influenceOn(c)
@@ -85,6 +88,7 @@ func Decide(record Record, limits Limits) Result {
 	}
 	p.Reason = strings.TrimSpace(p.Reason + " " + j.fullSize)
 
+	j.blameStep(decisive)
 	for i, problem := range j.blocks {
 		p.Steps[i].Detail = rehearsal.Notes{p.Steps[i].Detail, problem}.String()
 	}

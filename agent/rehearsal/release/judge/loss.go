@@ -56,6 +56,7 @@ const actionLoss = "Change the migration to keep the data. If the loss is intend
 // judgeLosses fails a migration that destroys data that the load reads. What it drops is only noted, because the
 // statements that need it fail anyway.
 func judgeLosses(j *judgment) {
+	const summary = "the migration loses data that the application reads"
 	var causes rehearsal.Notes
 	var names []string
 	for _, table := range j.Changed {
@@ -79,6 +80,9 @@ func judgeLosses(j *judgment) {
 			case !j.loadReads(table, loss.Column):
 				j.addDetail("%s, which no statement of the load reads", cause)
 			default:
+				if len(causes) == 0 {
+					j.stepsAtFault[summary] = j.stepThatLost(table, loss.Column)
+				}
 				causes = append(causes, cause)
 				names = append(names, table.qualify(loss.Column))
 			}
@@ -86,7 +90,7 @@ func judgeLosses(j *judgment) {
 	}
 
 	if list := strings.Join(names, ", "); list != "" {
-		j.object("lost data", objection{rehearsal.Fail, "the migration loses data that the application reads",
+		j.object("lost data", objection{rehearsal.Fail, summary,
 			causes.String(), quote.Fill(actionLoss, quote.Fields{"names": list, "literal": quote.Standard(list)})})
 	}
 }

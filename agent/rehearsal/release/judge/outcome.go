@@ -177,6 +177,7 @@ func (j *judgment) judgeRefusal() objection {
 	s := j.Steps[j.ErrStep]
 	cause := rehearsal.OneLine(s.Text) + ": " + s.Detail
 	if obstacle := environmentCause(j.Err, j.MigrationRole); obstacle != "" {
+		j.report.Steps[j.ErrStep].Verdict = rehearsal.Unknown
 		return objection{rehearsal.Unknown, "the migration cannot run on the instance", cause + "; " + obstacle,
 			"Provide what is missing, or apply this step separately."}
 	}

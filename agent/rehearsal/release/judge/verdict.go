@@ -40,11 +40,15 @@ func (j *judgment) addDetail(format string, args ...any) {
 	j.details = append(j.details, fmt.Sprintf(format, args...))
 }
 
-// decisiveObjection combines the findings. An aborted migration decides alone. Otherwise, a failure takes precedence over
-// a doubt. Without an objection, the result has the verdict pass.
+// decisiveObjection combines the findings. Of an aborted migration, only its error and its blocks count. A failure takes
+// precedence over a doubt. Without an objection, the result has the verdict pass.
 func (j *judgment) decisiveObjection() objection {
 	if j.refused {
-		return j.judgeRefusal()
+		refusal := j.judgeRefusal()
+		if i := j.blockingStep(rehearsal.Fail); i >= 0 && refusal.verdict != rehearsal.Fail {
+			return objectToBlock(j, i)
+		}
+		return refusal
 	}
 
 	for _, verdict := range []string{rehearsal.Fail, rehearsal.Unknown} {
@@ -109,11 +113,14 @@ func objectToStatements(j *judgment) objection {
 	cause := rehearsal.Notes{failed[0].String()}
 	cause.AddIf(len(failed) > 1, "%d statements are affected", len(failed))
 
+	summary := subjects[j.Kind] + " breaks or slows down the application"
+	j.stepsAtFault[summary] = j.stepThatHarmed(failed[0].comparison)
+
 	var advice string
 	if !j.Kind.ChangesServer() && failed[0].advice != "" {
 		advice = failed[0].advice
 		j.addCheck(PhaseAdvice, "", "", advice)
 	}
-	return objection{rehearsal.Fail, subjects[j.Kind] + " breaks or slows down the application", cause.String(),
+	return objection{rehearsal.Fail, summary, cause.String(),
 		cmp.Or(advice, "Compare the statement's plans and results in foreshadow.rehearsal_statements.") + failed[0].dismissal()}
 }

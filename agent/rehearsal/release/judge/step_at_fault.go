@@ -1,0 +1,89 @@
+package judge
+
+import (
+	"slices"
+
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release/facts"
+	"foreshadow/agent/rehearsal/workload"
+)
+
+// noStep stands for a step that is unknown.
+const noStep = -1
+
+// blameStep fails the step that has caused the decisive failure, so that a report can point to its line.
+func (j *judgment) blameStep(decisive objection) {
+	step, isKnown := j.stepsAtFault[decisive.summary]
+	if !isKnown || step == noStep {
+		return
+	}
+	s := &j.report.Steps[step]
+	s.Verdict = rehearsal.Fail
+	s.Detail = rehearsal.Notes{s.Detail, decisive.summary}.String()
+}
+
+// stepThatHarmed returns the step that has broken or slowed down a statement, or noStep if several can have done it.
+func (r *Record) stepThatHarmed(c *Comparison) int {
+	if gone, found := r.vanishedObjectOf(c); found {
+		// No later step can have named the object.
+		for i, s := range slices.Backward(r.Steps) {
+			if s.Facts.Names[gone.RelationName] && (gone.Column == "" || s.Facts.Names[gone.Column]) {
+				return i
+			}
+		}
+	}
+
+	if c.Kind == Replayed && c.worksMore() {
+		if index := c.droppedIndexOfPlan(); index != "" {
+			return r.soleStep(func(i int) bool { return r.Steps[i].Facts.DroppedIndexes[index] })
+		}
+	}
+
+	objects := newReach(r).objectsOf(c)
+	return r.soleStep(func(i int) bool { return r.Steps[i].Facts.AffectsAll || r.namesOfStep(i).HasAny(objects...) })
+}
+
+// vanishedObjectOf returns a table or column that a statement uses, and that has been dropped or renamed.
+func (r *Record) vanishedObjectOf(c *Comparison) (gone catalog.Object, found bool) {
+	for _, kind := range []string{"table", "column"} {
+		for _, o := range r.Schema.Removed {
+			isUsed := slices.ContainsFunc(c.Uses, func(u workload.Use) bool {
+				return u.OID == o.OID && u.Binding != workload.ByView && (o.Column == "" || u.Column == o.Column)
+			})
+			if o.Kind == kind && isUsed && !facts.HasPart(r.Schema.Added, o, kind) {
+				return o, true
+			}
+		}
+	}
+	return catalog.Object{}, false
+}
+
+// stepThatLost returns the step that has destroyed the values of a column, or rows if column is empty. It returns noStep
+// if several can have done it.
+func (r *Record) stepThatLost(table TableChange, column string) int {
+	return r.soleStep(func(i int) bool {
+		f := r.Steps[i].Facts
+		if f.Names[table.Name] && (f.Names["truncate"] || column != "" && f.Names[column]) {
+			return true
+		}
+		return slices.ContainsFunc(f.Writes, func(w facts.Write) bool {
+			return w.Table == table.Name && (w.Deletes || w.IsIndirect)
+		})
+	})
+}
+
+// soleStep returns the step that matches, or noStep unless there is exactly one.
+func (r *Record) soleStep(matches func(step int) bool) int {
+	found := noStep
+	for i := range r.Steps {
+		if !matches(i) {
+			continue
+		}
+		if found != noStep {
+			return noStep
+		}
+		found = i
+	}
+	return found
+}
