@@ -80,7 +80,7 @@ func (r *Report) Diagnosis() diagnosis {
 }
 
 // citedStep returns the step of the change, or the new statement, with which the cause begins. A step can be at fault
-// without a verdict of its own, as when captured rows violate its constraint; it must then be the only one that matches.
+// although it has no verdict, as when captured rows violate its constraint; it must then be the only one that matches.
 func (r *Report) citedStep() *Step {
 	var matches []*Step
 	for i, s := range r.Steps {
