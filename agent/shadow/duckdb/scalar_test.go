@@ -11,6 +11,10 @@ import (
 func TestGoFunctionsAcceptVectorsThatAreNotFlat(t *testing.T) {
 	t.Parallel()
 	_, c := start(t)
+	// With two threads, such a join has once ended with an internal error of DuckDB 1.5.6, apparently from a race.
+	if err := c.Exec("SET threads = 1"); err != nil {
+		t.Fatal(err)
+	}
 	if err := c.Exec(`CREATE TABLE t AS SELECT i AS x, hash(i) % 3000 AS y, hash(i + 9) % 7 AS z, nullif(i % 4, 3)::INTEGER AS n,
 		n::VARCHAR AS s, make_timestamp(n) AS moment FROM range(3000) r(i)`); err != nil {
 		t.Fatal(err)
