@@ -210,6 +210,16 @@ func TestUnjudgedStatementsAreAllListedOnlyWithoutAVerdict(t *testing.T) {
 	}
 }
 
+func TestFailureAfterUnjudgedStatementsIsListed(t *testing.T) {
+	t.Parallel()
+	unjudged := Step{Phase: phaseStatement, Statement: new("TABLE a"), Verdict: new(Unknown), Detail: new("was not run")}
+	failed := Step{Phase: phaseStatement, Statement: new("TABLE b"), Verdict: new(Fail), Detail: new("fails afterward")}
+	r := &Report{Kind: kindRelease, Verdict: Fail, Reason: "it breaks.", Steps: append(slices.Repeat([]Step{unjudged}, 8), failed)}
+	if got := printed(t, r, "text"); !strings.Contains(got, "TABLE b") {
+		t.Errorf("report = %q, want the failed statement", got)
+	}
+}
+
 func TestNewStatementHasTheLineOfItsFile(t *testing.T) {
 	t.Parallel()
 	r := &Report{Kind: kindRelease, Verdict: Fail, Reason: "it reads too much. Cause: TABLE a scans a.",

@@ -79,14 +79,19 @@ func (r *Report) Findings() []Step {
 	return slices.DeleteFunc(r.stepsOf(phaseStatement), r.isExplained)
 }
 
-// MainFindings returns the Findings that a reader needs. Those that were not judged come last.
-func (r *Report) MainFindings() []Step {
-	findings := r.Findings()
-	first := slices.IndexFunc(findings, func(s Step) bool { return value(s.Verdict) == Unknown })
-	if first < 0 || r.Verdict == Unknown {
-		return findings
+// MainFindings returns the Findings that a reader needs: every failure, and a few of those that were not judged.
+func (r *Report) MainFindings() (main []Step) {
+	var unjudged int
+	for _, s := range r.Findings() {
+		if value(s.Verdict) == Unknown && r.Verdict != Unknown {
+			unjudged++
+			if unjudged > maxUnjudged {
+				continue
+			}
+		}
+		main = append(main, s)
 	}
-	return findings[:min(len(findings), first+maxUnjudged)]
+	return main
 }
 
 // OmitsFindings reports whether MainFindings leaves out some.
