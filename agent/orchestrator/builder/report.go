@@ -2,6 +2,7 @@ package builder
 
 import (
 	"fmt"
+	"math"
 
 	"foreshadow/agent/orchestrator/builder/fidelity"
 	"foreshadow/agent/orchestrator/builder/masking"
@@ -23,8 +24,8 @@ func ReportRows(c plan.InstanceConfig, r fidelity.Report, size int64) []fidelity
 		rows[i].Name = c.Name
 		// Below 1 MB, page granularity and empty indexes dominate the size.
 		if bytes := planned[row.Relation]; row.CheckName == fidelity.CheckSize && bytes >= 1<<20 {
-			rows[i].Result = fmt.Sprintf("%+.0f %% compared with the forecast of %s",
-				100*(float64(row.SizeBytes)/float64(bytes)-1), units.Size(bytes))
+			percent := int(math.Round(100 * (float64(row.SizeBytes)/float64(bytes) - 1)))
+			rows[i].Result = fmt.Sprintf("%+d %% compared with the forecast of %s", percent, units.Size(bytes))
 		}
 	}
 	return rows
