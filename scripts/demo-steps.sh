@@ -194,16 +194,28 @@ step_built() {
   explain "The instance is reached through the agent, by its name as database, with the privileges the login has on the primary:"
   show analyst next_quarter "SELECT 'orders' AS \"table\", count(*), max(created_at) FROM orders UNION ALL SELECT 'order_items', count(*), NULL FROM order_items UNION ALL SELECT 'events', count(*), max(created_at) FROM events UNION ALL SELECT 'customers', count(*), max(created_at) FROM customers"
   show alice shop "SELECT relation, source_rows, projected_rows, actual_rows, check_name, left(result, 60) AS result FROM foreshadow.instance_reports WHERE name = 'next_quarter' ORDER BY relation, check_name"
-  local rows=0 table projected actual
-  while IFS='|' read -r table projected; do
+  local rows=0 table projected result actual
+  while IFS='|' read -r table projected result; do
     actual=$(value analyst next_quarter "SELECT count(*) FROM $table")
     rows=$((rows + actual))
-    check "$table has its projected row count ($actual of $projected)" "$actual" -eq "$projected"
-  done < <(as alice shop -At -c "SELECT DISTINCT relation, projected_rows FROM foreshadow.instance_reports WHERE name = 'next_quarter' AND projected_rows IS NOT NULL ORDER BY 1")
+    check_row_count "$table" "$actual" "$projected" "$result"
+  done < <(as alice shop -At -c "SELECT relation, projected_rows, result FROM foreshadow.instance_reports
+    WHERE name = 'next_quarter' AND check_name = 'rows' ORDER BY 1")
   local constraints="SELECT count(*) FROM pg_constraint WHERE convalidated AND connamespace = 'public'::regnamespace"
   check "every constraint of the primary holds in the instance" "$(value analyst next_quarter "$constraints")" -eq "$(on_primary "$constraints")"
   refused analyst next_quarter "DELETE FROM orders" "permission denied"
   measure "building next_quarter ($rows rows, indexed, constraints valid)" "$took s"
+}
+
+# check_row_count TABLE ACTUAL PROJECTED RESULT accepts a difference of a tenth if the report's result states it, and
+# says that the table follows its parent. Otherwise the count must be exact.
+check_row_count() {
+  local difference=$(($2 - $3))
+  if [[ $4 = "$(printf '%+d' $difference) against the projection, to match the rows of "* ]]; then
+    check "$1 follows its parent, near its projected row count ($2 of $3)" $((10 * ${difference#-})) -le "$3"
+  else
+    check "$1 has its projected row count ($2 of $3)" "$2" -eq "$3"
+  fi
 }
 
 # approved SQL proposes a statement as alice, approves it for both accounts, and waits for its execution.
