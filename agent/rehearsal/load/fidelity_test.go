@@ -44,6 +44,15 @@ func TestHeavyStatementWithoutRowsPreventsAPass(t *testing.T) {
 	}
 }
 
+func TestRowsPerCallHaveNoExponent(t *testing.T) {
+	t.Parallel()
+	for rows, want := range map[float64]string{0: "0", 0.0125: "0.0125", 2.345678: "2.35", 99.99: "100", 1234567.8: "1234568"} {
+		if got := formatRows(rows); got != want {
+			t.Errorf("formatRows(%v) = %q, want %q", rows, got, want)
+		}
+	}
+}
+
 func TestLoadThatMissesTheHeavyStatementsIsUnknown(t *testing.T) {
 	t.Parallel()
 	test := &Trial{report: &rehearsal.Report{}, Projection: &Projection{Statements: []workload.Statement{

@@ -174,7 +174,7 @@ func (r *Report) planChanges() (changes []planChange, notes []string) {
 	case len(changes) == 0:
 		notes = append(notes, fmt.Sprintf("The change has affected no plan. Statements with a plan: %d of %d.", planned, len(after)))
 	case len(changes) > maxPlans:
-		notes = append(notes, fmt.Sprintf("%d more are in foreshadow.rehearsal_statements.", len(changes)-maxPlans))
+		notes = append(notes, fmt.Sprintf("Plans omitted: %d. See foreshadow.rehearsal_statements.", len(changes)-maxPlans))
 	}
 	return changes[:min(len(changes), maxPlans)], notes
 }

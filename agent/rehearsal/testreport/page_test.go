@@ -2,6 +2,7 @@ package testreport
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"regexp"
 	"strings"
@@ -72,6 +73,31 @@ func TestDocumentEscapesTextsAndLoadsNothing(t *testing.T) {
 	}
 	if want := "<style>a > b {}</style>"; !strings.Contains(out.String(), want) {
 		t.Errorf("document = %s, want %s", &out, want)
+	}
+}
+
+func TestPlansWithAFindingComeFirst(t *testing.T) {
+	t.Parallel()
+	r := &Report{}
+	addChange := func(query, note string) {
+		r.Statements = append(r.Statements,
+			Statement{Phase: phaseBefore, Statement: &query, Calls: 1, Plan: new("Index Scan")},
+			Statement{Phase: phaseAfter, Statement: &query, Calls: 1, Plan: new("Seq Scan"), Note: &note})
+	}
+	for i := range maxPlans {
+		addChange(fmt.Sprint("SELECT ", i), notePlanChanged)
+	}
+	addChange("TABLE slow", "is slower; "+notePlanChanged)
+
+	changes, notes := r.planChanges()
+	if len(changes) != maxPlans {
+		t.Fatalf("plans = %d, want %d", len(changes), maxPlans)
+	}
+	if got, want := changes[0].Statement, "TABLE slow"; got != want {
+		t.Errorf("first plan is of %q, want %q", got, want)
+	}
+	if diff := cmp.Diff([]string{"Plans omitted: 1. See foreshadow.rehearsal_statements."}, notes); diff != "" {
+		t.Errorf("notes (-want +got):\n%s", diff)
 	}
 }
 
