@@ -8,14 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/bits"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
-	"github.com/pganalyze/pg_query_go/v6/parser"
 
 	"foreshadow/sql/pgquery"
 )
@@ -130,8 +128,16 @@ type Statement struct {
 
 var sessionLock = regexp.MustCompile(`^pg_(try_)?advisory_(un)?lock(_shared|_all)?$`)
 
-// ErrTruncated is returned for a truncated text.
-var ErrTruncated = errors.New("the statement's text was cut off (track_activity_query_size limits it)")
+const (
+	// MaxSampledLength is the number of characters that the agent reads of a text in pg_stat_statements.
+	MaxSampledLength = 32768
+	// TruncationMark follows the first part of a longer text. It is a syntax error, because that part alone can be a
+	// valid statement, such as an UPDATE without its WHERE.
+	TruncationMark = " ..."
+)
+
+// ErrTruncated is returned for a text that ends with TruncationMark.
+var ErrTruncated = fmt.Errorf("the statement's text exceeds the agent's limit of %d characters", MaxSampledLength)
 
 // ErrHidden is returned for a text that pg_stat_statements hid for lack of privileges.
 var ErrHidden = errors.New("the statement's text is hidden (the role that reads it needs pg_read_all_stats)")
@@ -161,7 +167,7 @@ func ParseAhead(text string, ahead time.Duration) (Statement, error) {
 	switch {
 	case err != nil && maskedCreate.MatchString(text):
 		return Statement{Kind: Utility, Command: "CREATE", Text: "CREATE", SQL: text}, nil
-	case truncated(text, err):
+	case err != nil && strings.HasSuffix(text, TruncationMark):
 		return Statement{}, ErrTruncated
 	case err != nil:
 		return Statement{}, fmt.Errorf("read statement: %w", redactError(err))
@@ -247,16 +253,6 @@ func kind(node *pg.Node) (Kind, string) {
 		return Session, ""
 	}
 	return Utility, ""
-}
-
-// truncated reports whether a text is truncated. Its syntax may be incomplete, or its length may equal a typical byte
-// limit, which could leave an UPDATE without its WHERE.
-func truncated(text string, err error) bool {
-	if e, ok := errors.AsType[*parser.Error](err); ok {
-		return strings.HasSuffix(e.Message, "at end of input") || strings.HasPrefix(e.Message, "unterminated ")
-	}
-	const smallest = 1024 // default of track_activity_query_size, including the terminator
-	return len(text) >= smallest-1 && bits.OnesCount(uint(len(text)+1)) == 1 && !strings.HasSuffix(text, ";")
 }
 
 // redactError removes the quoted text, which may be a constant, from a parser error.

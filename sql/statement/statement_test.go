@@ -107,8 +107,14 @@ func TestTextContainsNoConstants(t *testing.T) {
 	if _, err := Parse("SELECT 'secret' 'secret2'"); err == nil || strings.Contains(err.Error(), "secret") {
 		t.Errorf("syntax error = %v, want one without the constants", err)
 	}
-	if _, err := Parse("DELETE FROM t" + strings.Repeat(" ", 1010)); !errors.Is(err, ErrTruncated) {
-		t.Errorf("a text as long as track_activity_query_size permits: %v, want ErrTruncated", err)
+}
+
+func TestCompleteTextOfAnyLengthIsParsed(t *testing.T) {
+	t.Parallel()
+	for _, length := range []int{1023, 2047, 32767, 32768, 65535} {
+		if _, err := Parse(fmt.Sprintf("%*s", length, "DELETE FROM t")); err != nil {
+			t.Errorf("a text of %d bytes: %v", length, err)
+		}
 	}
 }
 

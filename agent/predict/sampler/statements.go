@@ -18,6 +18,7 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/cluster/pace"
 	"foreshadow/forecast/series"
+	"foreshadow/sql/statement"
 )
 
 // counters are a statement's cumulative counts. A top-level call's counts include its nested statements, for which only
@@ -274,15 +275,16 @@ func (st *statements) readTexts(ctx context.Context, conn *pgx.Conn, schema stri
 		return errLargeTexts
 	}
 
-	texts, err := catalog.Map[int64, string](ctx, conn, fmt.Sprintf(sqlFile("texts"), schema), unknown)
+	query := fmt.Sprintf(sqlFile("texts"), schema)
+	texts, err := catalog.Rows[sampledText](ctx, conn, query, unknown, statement.MaxSampledLength)
 	if err != nil {
 		return err
 	}
 	for _, id := range unknown {
-		st.texts[id] = sanitize(texts[id])
-		if ownText.MatchString(texts[id]) {
-			st.texts[id] = series.OwnStatement
-		}
+		st.texts[id] = ""
+	}
+	for _, t := range texts {
+		st.texts[t.QueryID] = t.stored()
 	}
 	return nil
 }

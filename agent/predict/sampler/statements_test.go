@@ -17,6 +17,7 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/forecast/series"
+	"foreshadow/sql/statement"
 )
 
 func newStatements(top int) *statements {
@@ -120,6 +121,32 @@ func TestTextsComeFromTheSampledDatabase(t *testing.T) {
 
 	if got := fmt.Sprint(s.Usage()); !strings.Contains(got, "AS here") || strings.Contains(got, "elsewhere") {
 		t.Errorf("usage = %s, want only the text of this database", got)
+	}
+}
+
+// The first part of the long UPDATE is a valid statement, which would change every row.
+func TestTruncatedTextIsNotTakenForAStatement(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t)
+	pg.Exec(t, "postgres", "CREATE EXTENSION pg_stat_statements; CREATE TABLE t (id int, n int)")
+	const head, tail = "UPDATE t SET n = n /*", "*/ WHERE id = n"
+	const limit = 32768
+	pg.Exec(t, "postgres", head+strings.Repeat("x", limit)+tail)
+	pg.Exec(t, "postgres", head+strings.Repeat("é", limit-len(head+tail+" + n"))+tail+" + n")
+	s, _, clock, _ := start(t, pg.DSN("postgres", "postgres"))
+	round(t, s, clock, 0)
+	round(t, s, clock, 10*time.Second)
+
+	got := map[string]bool{}
+	for _, u := range s.Usage() {
+		if strings.HasPrefix(u.Text, "UPDATE t") {
+			_, err := statement.Parse(u.Text)
+			got[u.Text] = errors.Is(err, statement.ErrTruncated)
+		}
+	}
+	want := map[string]bool{"UPDATE t SET n = n ...": true, "UPDATE t SET n = n WHERE id = n + n": false}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("texts, and whether they are truncated (-want +got):\n%s", diff)
 	}
 }
 

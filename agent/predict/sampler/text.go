@@ -4,8 +4,28 @@ import (
 	"slices"
 	"strings"
 
+	"foreshadow/forecast/series"
 	"foreshadow/sql/lexer"
+	"foreshadow/sql/statement"
 )
+
+// sampledText is a row of texts.sql.
+type sampledText struct {
+	QueryID     int64
+	Text        string
+	IsTruncated bool
+}
+
+// stored returns the text that the agent keeps for a statement.
+func (t sampledText) stored() string {
+	switch {
+	case ownText.MatchString(t.Text):
+		return series.OwnStatement
+	case t.IsTruncated:
+		return sanitize(t.Text) + statement.TruncationMark
+	}
+	return sanitize(t.Text)
+}
 
 // masked replaces string literals, because an unnormalized entry may contain a password or client data.
 const masked = "'...'"

@@ -14,6 +14,7 @@ import (
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/forecast"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/statement"
 )
 
 var classifiedAt = time.Date(2027, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -225,5 +226,14 @@ func TestSearchPathOfASessionIsNoticedAfterOneCall(t *testing.T) {
 		if got := projectUsage(t, 0, "", calledOnce(text, 0, 1)).SetsSearchPath(); got != want {
 			t.Errorf("%s: SetsSearchPath = %v, want %v", text, got, want)
 		}
+	}
+}
+
+func TestTruncationMarkDoesNotChangeTheIdentifier(t *testing.T) {
+	t.Parallel()
+	const firstPart = "INSERT INTO events VALUES ($1), ($2), ("
+	usage := []forecast.RoleUsage{calledOnce(firstPart+statement.TruncationMark, 1, 1)}
+	if got, want := classify(usage, nil, classifiedAt)[0].id(), dismiss.ID(firstPart); got != want {
+		t.Errorf("identifier = %s, want %s", got, want)
 	}
 }

@@ -100,9 +100,10 @@ func (s selection) originOf(q forecast.QueryLoad, o Options) *origin {
 
 func (c *candidate) isLoad() bool { return c.class == current || c.class == occasional }
 
-// id identifies a statement by its text. PostgreSQL's query ID changes with a restore or a major upgrade.
+// id identifies a statement by its text. PostgreSQL's query ID changes with a restore or a major upgrade. Releases
+// before 0.4.0 did not mark truncated texts, and their identifiers remain valid.
 func (c *candidate) id() string {
-	return dismiss.ID(cmp.Or(c.parsed.Text, c.Text))
+	return dismiss.ID(cmp.Or(c.parsed.Text, strings.TrimSuffix(c.Text, statement.TruncationMark)))
 }
 
 // Subject returns a statement's command and first table, which a tester may see.
