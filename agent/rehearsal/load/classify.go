@@ -53,6 +53,9 @@ var catalogTable = regexp.MustCompile("^pg_(am|attr|auth|available|cast|class|co
 var catalogText = regexp.MustCompile("(?i)^select pg_catalog[.](pg_|set_config|count|version)|from pg_catalog[.]|" +
 	"^select (public[.]|[*] from )?pg_(stat_|reload_|switch_|terminate_|cancel_|backup_|ls_|create_|drop_|[a-z_]*size)")
 
+// writeText recognizes a write that cannot be parsed, such as a truncated INSERT of many rows.
+var writeText = regexp.MustCompile("(?i)^(insert|update|delete|merge) ")
+
 // candidate is one role's use of a statement.
 type candidate struct {
 	forecast.RoleUsage
@@ -171,11 +174,16 @@ func (c *candidate) classOfSingleRun(migrations []time.Time, now time.Time) clas
 	if isFinished && s.Kind == statement.Utility && s.Command != "CALL" && s.Command != "EXECUTE" {
 		return internal
 	}
+
+	rows := c.Rows / max(1, c.Calls)
+	isBulkRun := rows >= bulkRows && (isFinished || c.PredatesAgent)
 	if s.Kind != statement.Write {
+		if isBulkRun && writeText.MatchString(c.Text) {
+			return occasional
+		}
 		return current
 	}
 
-	rows := c.Rows / max(1, c.Calls)
 	readsTables := slices.ContainsFunc(s.Relations, func(r statement.Relation) bool { return r.Name != s.Relations[0].Name })
 	insertsValues := s.Command == "INSERT" && !readsTables
 	hasKey := slices.ContainsFunc(s.Parameters, func(p statement.Parameter) bool { return p.Place != statement.Set })
@@ -197,7 +205,7 @@ func (c *candidate) classOfSingleRun(migrations []time.Time, now time.Time) clas
 		return backfill
 	case isFinished && !insertsValues && coversTable && c.fillsNewObject():
 		return backfill
-	case rows >= bulkRows && (isFinished || c.PredatesAgent):
+	case isBulkRun:
 		return occasional
 	}
 	return current

@@ -101,6 +101,10 @@ func TestClassify(t *testing.T) {
 		"new update by key":       {usage{calledOnce("UPDATE posts SET heading = $1 WHERE id = $2", 1, 5)}, added, current},
 		"new insert":              {usage{calledOnce("INSERT INTO posts VALUES ($1)", 1, 5), calledOnce(setVersion, 1, 5)}, nil, current},
 
+		"truncated bulk insert":    {usage{calledOnce("insert into posts values ($1), ( ...", 500, 4)}, nil, occasional},
+		"truncated write of a row": {usage{calledOnce("UPDATE posts SET heading = $1 ...", 1, 4)}, nil, current},
+		"truncated read":           {usage{calledOnce("SELECT * FROM posts WHERE id IN ($1, ...", 500, 4)}, nil, current},
+
 		"stopped at a schema change": {usage{calledOften(oldRead, 9, 5)}, added, retired},
 		"replaced without one":       {usage{calledOften(oldRead, 9, 5), calledOften(newRead, 5, 0)}, nil, retired},
 		"replaced twice": {usage{calledOften(oldRead, 9, 5), calledOften(newRead, 5, 2),
