@@ -31,10 +31,19 @@ func TestSchedulesAreLinearizable(t *testing.T) {
 
 // There are seven agents, and the voters change during the faults.
 //
+// Each of these clusters runs alone. While it forms, every agent opens a TLS connection to every other one. If several
+// such clusters share a busy process under the race detector, the handshakes time out in the queue for the CPU, and
+// their retries keep that queue from shrinking.
+//
 //suite:schedules
 func TestSchedulesWithNonVotersAreLinearizable(t *testing.T) {
-	t.Parallel()
-	playAll(t, (*schedules+2)/3, func(t *testing.T, s schedule) []state.Request { return play(t, s, startTroubled(t, 7)) })
+	var running sync.Mutex
+	playAll(t, (*schedules+2)/3, func(t *testing.T, s schedule) []state.Request {
+		running.Lock()
+		t.Cleanup(running.Unlock)
+
+		return play(t, s, startTroubled(t, 7))
+	})
 }
 
 // Agents without Raft are cheap enough for many more schedules, and deterministic for a seed.
