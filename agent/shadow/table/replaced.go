@@ -135,7 +135,8 @@ func (h History) keptValues(c *change.Column, from, to Mark) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	after, err := h.rowsAt(history.AsOf{LSN: to.LSN}, "true", h.currentProjection())
+	// The copy that ended the gap is stored even if the stream has not reached its LSN, which rowsAt would refuse.
+	after, err := h.storedRowsAt(to.LSN, "true", h.currentProjection())
 	if err != nil {
 		return false, err
 	}

@@ -209,7 +209,11 @@ func (h History) rowsAt(a history.AsOf, condition string, p projection) (string,
 	if err != nil {
 		return "", err
 	}
+	return h.storedRowsAt(at, condition, p)
+}
 
+// storedRowsAt is rowsAt for an LSN at which the table's rows are known to be stored.
+func (h History) storedRowsAt(at history.LSN, condition string, p projection) (string, error) {
 	epoch := h.t.Epochs.indexAt(at)
 	columns, err := h.projectedColumns(epoch, p)
 	if err != nil {
