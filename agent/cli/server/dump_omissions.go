@@ -40,13 +40,17 @@ func (r *restorer) skip(sql string, rejection *pgconn.PgError) bool {
 	}
 
 	isPrivilege := strings.HasPrefix(sql, "GRANT ") || strings.HasPrefix(sql, "REVOKE ")
-	isUndefined := slices.Contains([]string{sqlerr.UndefinedFunction, sqlerr.UndefinedTable, sqlerr.UndefinedColumn,
-		sqlerr.UndefinedObject, invalidSchemaName}, rejection.Code)
-	if needsExtension || (isPrivilege && isUndefined) || strings.HasPrefix(sql, "REFRESH ") {
+	if needsExtension || (isPrivilege && isUndefined(rejection)) || strings.HasPrefix(sql, "REFRESH ") {
 		r.skipReasons = append(r.skipReasons, rejection.Message)
 		return true
 	}
 	return false
+}
+
+// isUndefined reports whether a statement was rejected because an object does not exist.
+func isUndefined(rejection *pgconn.PgError) bool {
+	return slices.Contains([]string{sqlerr.UndefinedFunction, sqlerr.UndefinedTable, sqlerr.UndefinedColumn,
+		sqlerr.UndefinedObject, invalidSchemaName}, rejection.Code)
 }
 
 // isMissingRelation reports whether a statement itself, not a function that it calls, names a missing table or schema.

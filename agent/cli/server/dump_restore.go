@@ -145,7 +145,8 @@ func splitStatements(text string) (statements []string, isComplete bool, err err
 }
 
 func (r *restorer) run(ctx context.Context, sql string) error {
-	if needlessStatement.MatchString(sql) {
+	sql = restore.WithoutInternalOptions(sql)
+	if sql == "" || needlessStatement.MatchString(sql) {
 		return nil
 	}
 	if kind := omittedKind(sql); kind != "" {
@@ -174,13 +175,21 @@ func (r *restorer) run(ctx context.Context, sql string) error {
 	if !r.conn.IsClosed() && r.skip(sql, rejection) {
 		return nil
 	}
-	hint := "Correct the dump, or leave the object out of it, as with pg_dump --exclude-table."
-	if len(r.missingExtensions) > 0 {
-		hint = "Install the extensions that this host lacks: " + strings.Join(r.missingExtensions, ", ") + "."
-	}
 	summary, _, _ := strings.Cut(sql, " VALUES") // omits row data
 	return sqlerr.New(rejection.Code, "could not restore %s: %s\n  in: %s", r.dump.name, rejection.Message,
-		terminal.Sanitize(summary, 100)).WithHint("%s", hint)
+		terminal.Sanitize(summary, 100)).WithHint("%s", r.hintFor(rejection))
+}
+
+// hintFor says what to do about a rejected statement that ends the restore.
+func (r *restorer) hintFor(rejection *pgconn.PgError) string {
+	switch {
+	case len(r.missingExtensions) > 0:
+		return "Install the extensions that this host lacks: " + strings.Join(r.missingExtensions, ", ") + "."
+	case isUndefined(rejection):
+		return "The dump must contain every object that it refers to. If pg_dump had --schema or --table, " +
+			"add --extension='*' and the missing schemas or tables."
+	}
+	return "Correct the dump, or leave the object out of it, as with pg_dump --exclude-table."
 }
 
 // exec runs a statement. For COPY, it also consumes the rows that follow in the dump.

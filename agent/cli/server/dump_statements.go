@@ -13,7 +13,7 @@ import (
 var (
 	// needlessStatement concerns what the temporary primary has already, or what it would reject: a setting of a newer
 	// pg_dump, the comment of a missing extension, and a wrapper's owner that is not a superuser.
-	needlessStatement = regexp.MustCompile(`^((CREATE|DROP) DATABASE |CREATE SCHEMA public;|SET transaction_timeout |` +
+	needlessStatement = regexp.MustCompile(`^((CREATE|DROP) DATABASE |CREATE SCHEMA "?public"?;|SET transaction_timeout |` +
 		`SET default_tablespace = '';|COMMENT ON EXTENSION |ALTER FOREIGN DATA WRAPPER .* OWNER TO )`)
 	// cleanupStatement is what pg_dump --clean writes before the first object.
 	cleanupStatement = regexp.MustCompile(`^(DROP|ALTER|CREATE OR REPLACE VIEW) `)

@@ -96,6 +96,9 @@ func TestDumpIsRestoredInEveryFormatOrRefused(t *testing.T) {
 			AS 'BEGIN PERFORM pg_terminate_backend(pg_backend_pid()); END';
 			DO 'BEGIN CREATE EVENT TRIGGER quit ON ddl_command_start EXECUTE FUNCTION public.quit(); END';
 			CREATE EXTENSION citext SCHEMA public;`), "in: CREATE EXTENSION citext"},
+		"internal column option": {plainWith("ALTER TABLE ONLY public.notes ALTER COLUMN body SET (pg_future=1);"), "2 1 owner 2 t"},
+		"quoted names":           {`pg_dump "$DSN" --quote-all-identifiers --schema public >dump`, "2 1 owner 2 t"},
+		"extension not dumped":   {plainWith("CREATE TABLE public.t (a public.citext);"), "add --extension='*'"},
 		"long value": {plainWith("INSERT INTO public.notes VALUES ('" + strings.Repeat("'';\n", 20000) + "');"),
 			"restored 3 rows"},
 	} {

@@ -63,16 +63,16 @@ func Entries(dump string) []Entry {
 			out = append(out, Entry{Name: "table access method " + strings.TrimSuffix(method, ";"), Kind: "SETTING"})
 			e = &out[len(out)-1]
 		}
-		e.SQL += before + renameOwner(withoutInternalOptions(sql))
+		e.SQL += before + renameOwner(WithoutInternalOptions(sql))
 	}
 	return slices.DeleteFunc(out, func(e Entry) bool {
 		return excludedKinds[e.Kind] || e.Kind == "COMMENT" && strings.HasPrefix(e.Name, "EVENT TRIGGER")
 	})
 }
 
-// withoutInternalOptions removes column options such as pg_attver, which a server maintains itself. The pg_dump of an
-// older minor release takes them for a user's options, and its server rejects them.
-func withoutInternalOptions(sql string) string {
+// WithoutInternalOptions removes column options such as pg_attver, which a server maintains itself. The pg_dump of an
+// older minor release takes them for a user's options, and its server rejects them. It returns "" if no option remains.
+func WithoutInternalOptions(sql string) string {
 	if !strings.HasPrefix(sql, "ALTER ") || !strings.Contains(sql, " SET (") || !strings.Contains(sql, "pg_") {
 		return sql
 	}
@@ -82,9 +82,15 @@ func withoutInternalOptions(sql string) string {
 		return sql
 	}
 
+	options := statement[set+1:].items()
+	isInternal := func(option phrase) bool { return len(option) > 0 && strings.HasPrefix(option[0].Value, "pg_") }
+	if !slices.ContainsFunc(options, isInternal) {
+		return sql
+	}
+
 	var kept []string
-	for _, option := range statement[set+1:].items() {
-		if !strings.HasPrefix(option[0].Value, "pg_") {
+	for _, option := range options {
+		if !isInternal(option) {
 			kept = append(kept, option.text(sql))
 		}
 	}
