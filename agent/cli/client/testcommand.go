@@ -148,7 +148,7 @@ func (c testCommand) reportError(t terminal.Streams, err error) *testreport.Repo
 		r.Verdict = testreport.Fail
 	}
 	if syntax, ok := errors.AsType[*migrations.SyntaxError](err); ok {
-		r.ErrorAt = syntax.Place
+		r.LocateError(syntax.Place)
 	}
 	if c.Format == "junit" || c.Format == "html" {
 		_ = printReport(r, t.Out, c.Format) // the exit status already reports a failure

@@ -182,6 +182,12 @@ func (r *Report) LocateQueries(file string) {
 	}
 }
 
+// LocateError records the place of a syntax error that prevented the test, and shortens its path in the reason.
+func (r *Report) LocateError(place migrations.Place) {
+	r.errorAt = Step{File: relativePath(place.Path), Line: int64(place.Line)}
+	r.Reason = strings.Replace(r.Reason, place.Path, r.errorAt.File, 1)
+}
+
 // relativePath shortens a path below the working directory, which in CI is the root of the repository.
 func relativePath(path string) string {
 	dir, _ := os.Getwd()
@@ -225,7 +231,7 @@ func (r *Report) Annotations() (commands []string) {
 
 	d := r.Diagnosis()
 	if r.Kind == "" {
-		add(r.Verdict, Step{File: relativePath(r.ErrorAt.Path), Line: int64(r.ErrorAt.Line)}, r.Verdict, r.Reason)
+		add(r.Verdict, r.errorAt, r.Verdict, r.Reason)
 	} else {
 		message := strings.TrimSpace(strings.Join(append(d.Evidence, d.Next), "\n"))
 		add(r.Verdict, value(d.Step), r.Verdict+": "+r.Summary, cmp.Or(message, r.Reason))

@@ -239,3 +239,18 @@ func TestLinesFitTheTerminal(t *testing.T) {
 		t.Errorf("lines = %q, want %q", got, want)
 	}
 }
+
+func TestSyntaxErrorHasPathRelativeToWorkingDirectory(t *testing.T) {
+	t.Parallel()
+	path, err := filepath.Abs("db/2.sql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &Report{Verdict: Fail, Reason: path + ":3: syntax error"}
+	r.LocateError(migrations.Place{Path: path, Line: 3})
+
+	want := []string{"::error file=db/2.sql,line=3,title=fail::db/2.sql:3: syntax error"}
+	if diff := cmp.Diff(want, r.Annotations()); diff != "" {
+		t.Errorf("annotations (-want +got):\n%s", diff)
+	}
+}

@@ -44,7 +44,7 @@ type Report struct {
 	Next    string `json:"next,omitempty"`
 	Caveats string `json:"caveats,omitempty"`
 
-	ErrorAt migrations.Place `json:"-"` // of a syntax error that prevented the test
+	errorAt Step // the file and line of a syntax error that prevented the test
 
 	Steps      []Step      `json:"steps"`
 	Statements []Statement `json:"statements"`
