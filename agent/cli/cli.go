@@ -54,8 +54,9 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	parser, err := kong.New(&c, append(config.Spellings(), kong.Name("foreshadow"), kong.Description(about), buildOption(),
 		kong.DefaultEnvars("FORESHADOW"), kong.Writers(out, errOut), kong.Exit(func(code int) { exit = code }),
 		kong.UsageOnError(), kong.ConfigureHelp(kong.HelpOptions{Compact: true}), kong.PostBuild(groupCommands))...)
+	var settingsFile *config.Resolver
 	if err == nil {
-		err = addSettingsFile(parser, args)
+		settingsFile, err = addSettingsFile(parser, args)
 	}
 	if err != nil {
 		fmt.Fprintln(errOut, "foreshadow:", err)
@@ -80,6 +81,11 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 			fmt.Fprintf(errOut, "foreshadow: warning: %s is not a setting, and has no effect\n", name)
 		}
 	}
+	if parsed.Selected() != nil && slices.ContainsFunc(parsed.Selected().Flags, isConfig) {
+		for _, warning := range settingsFile.Warnings {
+			fmt.Fprintln(errOut, "foreshadow: warning:", warning)
+		}
+	}
 	parsed.BindTo(ctx, (*context.Context)(nil))
 	return terminal.PrintError(parsed.Run(streams), errOut)
 }
@@ -87,17 +93,19 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 // isSetting reports whether a flag is in a section of the agent's settings.
 func isSetting(flag *kong.Flag) bool { return config.Key(flag.Name) != flag.Name }
 
+func isConfig(flag *kong.Flag) bool { return flag.Name == "config" }
+
 // addSettingsFile lets the parser read the file that the arguments or the environment name, if there is one.
-func addSettingsFile(parser *kong.Kong, args []string) error {
-	file, err := config.FileName(args)
-	if err != nil || file == "" {
-		return err
+func addSettingsFile(parser *kong.Kong, args []string) (*config.Resolver, error) {
+	names := config.FileNames(args)
+	if names[0] == "" {
+		return &config.Resolver{}, nil
 	}
-	resolver, err := config.OpenFile(file)
+	resolver, err := config.OpenFile(names[0], names[1:]...)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return kong.Resolvers(resolver).Apply(parser)
+	return resolver, kong.Resolvers(resolver).Apply(parser)
 }
 
 // signals returns a context that SIGINT and SIGTERM cancel. A second signal exits immediately.

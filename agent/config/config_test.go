@@ -2,6 +2,8 @@ package config
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -82,20 +84,66 @@ func TestNoSettingIsIgnoredSilently(t *testing.T) {
 		exclusion + exclusion:                    "already defined",
 		exclusion + "source: {exclude: []}":      "source.exclude is set twice",
 		"source: {exclude: {public.users.name}}": "unknown key source.exclude",
-		"config: other.yaml":                     "unknown key config",
 	} {
 		if _, err := parse(t, text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", text, err, want)
 		}
-	}
-	if name, err := FileName([]string{"run", "--config", "a", "--config=b"}); err == nil {
-		t.Errorf("FileName = %q, want a refusal of two files", name)
 	}
 
 	app := kong.Must(&Settings{}, append(Spellings(), kong.DefaultEnvars("FORESHADOW"))...).Model
 	environment := strings.Fields("FORESHADOW_SOURCE_EXCLUDES=a FORESHADOW_SOURCE_DSN=a FORESHADOW_OWN=a FORESHADOW_CLUSTER_PORT=1")
 	if got := UnknownVariables(app, environment); !slices.Equal(got, []string{"FORESHADOW_SOURCE_EXCLUDES"}) {
 		t.Errorf("unknown variables = %q, want only the misspelled one", got)
+	}
+}
+
+func TestHarmlessPartsWithoutEffectCauseWarnings(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"tls:\n  # cert-file: server.crt\n":                      "tls in the settings file is not a setting",
+		"source:\n  timeout:\n":                                  "source.timeout in the settings file is not a setting",
+		"config: other.yaml":                                     "cannot include another",
+		"listen: :1\n---\nlisten: :2\n":                          "begins in line 2",
+		"source.exclude: [a.b]\n---\nsource: {exclude: [a.b]}\n": "begins in line 2",
+		"listen: :1\n---\nA note.\n":                             "begins in line 2",
+		"listen: :1\n---\na: [\n":                                "not valid YAML",
+		"log-level: warn\nlog: {level: warn}\nverify:\n":         "",
+	} {
+		resolver, err := File(strings.NewReader(text))
+		if err == nil {
+			var flags struct {
+				Settings
+				Config string
+			}
+			_, err = kong.Must(&flags, append(Spellings(), kong.Resolvers(resolver))...).Parse(nil)
+		}
+		if err != nil {
+			t.Errorf("%q: %v", text, err)
+			continue
+		}
+		if got := strings.Join(resolver.Warnings, "\n"); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%q: warnings = %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestSecondSettingsFileIsRefusedOnlyIfItHasASafeguard(t *testing.T) {
+	t.Parallel()
+	write := func(text string) string {
+		name := filepath.Join(t.TempDir(), "settings.yaml")
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return name
+	}
+	first := write("listen: :1")
+
+	names := FileNames([]string{"run", "--config", first, "--config=" + write("listen: :2")})
+	if f, err := OpenFile(names[0], names[1:]...); err != nil || f.values["listen"] != ":1" || len(f.Warnings) == 0 {
+		t.Errorf("settings = %+v, %v; want those of the first file, with a warning", f, err)
+	}
+	if _, err := OpenFile(first, write("source: {exclude: [public.users]}")); err == nil {
+		t.Error("an exclusion in the second file is ignored")
 	}
 }
 

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -17,39 +18,27 @@ import (
 )
 
 // File reads a YAML settings file as a kong resolver. Keys nest as in the struct (source: {dsn: ...}), or are joined
-// (source.dsn). An unknown or repeated key is an error, and a known key without a value is ignored. kong would let the
+// (source.dsn). An unknown key with a value is an error, and a known key without one is ignored. kong would let the
 // file override the environment, so the resolver skips flags that the environment sets.
-func File(r io.Reader) (kong.Resolver, error) {
-	tree, err := readSingleDocument(r)
-	if err != nil {
+func File(r io.Reader) (*Resolver, error) {
+	decoder := yaml.NewDecoder(r)
+	var tree map[string]*entry
+	if err := decoder.Decode(&tree); err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("read settings file: %w", err)
 	}
 
-	flat := file{values: map[string]string{}, empty: map[string]bool{}}
-	if err := flat.add("", tree); err != nil {
+	f := newResolver()
+	if err := f.add("", tree); err != nil {
 		return nil, err
 	}
-	return flat, flat.checkValues()
-}
-
-// readSingleDocument refuses a file in which a later YAML document has content.
-func readSingleDocument(r io.Reader) (tree map[string]*entry, err error) {
-	decoder := yaml.NewDecoder(r)
-	err = decoder.Decode(&tree)
-	for err == nil {
-		var next yaml.Node
-		if err = decoder.Decode(&next); err == nil && next.Content[0].Tag != "!!null" {
-			return nil, fmt.Errorf("another YAML document begins in line %d; remove its ---, and merge the sections", next.Line)
-		}
-	}
-	if !errors.Is(err, io.EOF) {
+	if err := f.ignoreDocuments(decoder, "the settings file"); err != nil {
 		return nil, err
 	}
-	return tree, nil
+	return f, f.checkValues()
 }
 
 // checkValues rejects invalid values. kong would do so later, but its error would name a flag that the user never gave.
-func (f file) checkValues() (all error) {
+func (f *Resolver) checkValues() (all error) {
 	parser, err := kong.New(&Settings{}, append(Spellings(), kong.DefaultEnvars("FORESHADOW"))...)
 	if err != nil {
 		return fmt.Errorf("read settings: %w", err)
@@ -97,19 +86,24 @@ func (e *entry) UnmarshalYAML(n *yaml.Node) error {
 	return n.Decode(&e.value)
 }
 
-// file holds the keys of a settings file under the names of their flags.
-type file struct {
+// Resolver holds the keys of a settings file under the names of their flags.
+type Resolver struct {
+	// Warnings name what has no effect. They are complete when kong has parsed the arguments.
+	Warnings []string
+
 	values map[string]string
 	empty  map[string]bool // keys without a value
 }
 
+func newResolver() *Resolver { return &Resolver{values: map[string]string{}, empty: map[string]bool{}} }
+
 // flagName returns the flag that a key stands for.
 func flagName(key string) string { return strings.ReplaceAll(key, ".", "-") }
 
-func (f file) add(prefix string, branch map[string]*entry) error {
+func (f *Resolver) add(prefix string, branch map[string]*entry) error {
 	for _, key := range slices.Sorted(maps.Keys(branch)) {
 		name := prefix + flagName(key)
-		_, repeated := f.values[name]
+		earlier, repeated := f.values[name]
 		switch e := branch[key]; {
 		case e == nil:
 			f.empty[name] = true
@@ -117,7 +111,7 @@ func (f file) add(prefix string, branch map[string]*entry) error {
 			if err := f.add(name+"-", e.branch); err != nil {
 				return err
 			}
-		case repeated:
+		case repeated && earlier != e.value:
 			return fmt.Errorf("settings file: %s is set twice", Key(name))
 		default:
 			f.values[name] = e.value
@@ -136,11 +130,14 @@ func allFlags(app *kong.Application) (flags []*kong.Flag) {
 	return flags
 }
 
-// Validate rejects unknown keys, even without a value: exclude: {a.b.c} is a mapping, although it looks like a list.
-func (f file) Validate(app *kong.Application) error {
+// Validate rejects unknown keys that have a value, and warns of the others.
+func (f *Resolver) Validate(app *kong.Application) error {
 	known := map[string]bool{}
 	for _, flag := range allFlags(app) {
-		known[flag.Name] = flag.Name != "config" // one file cannot include another
+		known[flag.Name] = true
+	}
+	if _, isSet := f.values["config"]; isSet {
+		f.warn("the key config has no effect, because one settings file cannot include another")
 	}
 
 	var unknown []string
@@ -149,10 +146,14 @@ func (f file) Validate(app *kong.Application) error {
 			unknown = append(unknown, Key(key))
 		}
 	}
-	for key := range f.empty {
+	for _, key := range slices.Sorted(maps.Keys(f.empty)) {
 		isSection := Key(key+"-") == key+"."
-		if !known[key] && !isSection {
+		switch {
+		case known[key] || isSection:
+		case isWithinSafeguard(key): // exclude: {a.b.c} is a mapping, although it looks like a list
 			unknown = append(unknown, Key(key))
+		default:
+			f.warn("%s in the settings file is not a setting, and has no effect", Key(key))
 		}
 	}
 	if len(unknown) > 0 {
@@ -162,7 +163,8 @@ func (f file) Validate(app *kong.Application) error {
 	return nil
 }
 
-func (f file) Resolve(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
+// Resolve returns the value of a flag, or nil if the file does not decide it.
+func (f *Resolver) Resolve(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
 	value, ok := f.values[flag.Name]
 	if !ok || fromEnvironment(flag) {
 		return nil, nil
@@ -196,14 +198,25 @@ func fromEnvironment(flag *kong.Flag) bool {
 	return false
 }
 
-// OpenFile is like File, for the name of a file.
-func OpenFile(name string) (kong.Resolver, error) {
-	f, err := os.Open(name)
+// OpenFile is like File, for the name of a file. The other files are only checked for what would be lost by ignoring them.
+func OpenFile(name string, ignored ...string) (*Resolver, error) {
+	text, err := os.ReadFile(name)
 	if err != nil {
 		return nil, fmt.Errorf("open settings file: %w", err)
 	}
-	defer f.Close()
-	return File(f)
+	f, err := File(bytes.NewReader(text))
+	if err != nil {
+		return nil, err
+	}
+
+	for _, other := range ignored {
+		f.warn("only the first --config is read")
+		text, _ := os.ReadFile(other) // a file that cannot be read has no setting to lose
+		if err := f.ignoreDocuments(yaml.NewDecoder(bytes.NewReader(text)), other); err != nil {
+			return nil, err
+		}
+	}
+	return f, nil
 }
 
 // ReadFile reads and checks a settings file. The environment overrides it.
@@ -215,26 +228,25 @@ func ReadFile(name string) (*Settings, error) {
 	return Read(resolver)
 }
 
-// FileName finds --config in args, because the file must be loaded before kong parses them. The setup command
-// writes the file, so it loads the file itself.
-func FileName(args []string) (string, error) {
-	var names []string
+// FileNames finds --config in args, because the file must be loaded before kong parses them. The first name counts,
+// and is empty if there is no file. The setup command writes the file, so it loads the file itself.
+func FileNames(args []string) (names []string) {
+	if len(args) > 0 && args[0] == "setup" {
+		return []string{""}
+	}
 	for i, a := range args {
-		if a == "--config" && i+1 < len(args) {
-			names = append(names, args[i+1])
+		name, isJoined := strings.CutPrefix(a, "--config=")
+		isSeparate := a == "--config" && i+1 < len(args)
+		if isSeparate {
+			name = args[i+1]
 		}
-		if rest, ok := strings.CutPrefix(a, "--config="); ok {
-			names = append(names, rest)
+		if (isJoined || isSeparate) && !slices.Contains(names, name) {
+			names = append(names, name)
 		}
 	}
 
-	switch {
-	case len(slices.Compact(names)) > 1:
-		return "", errors.New("give --config once; only one settings file is read")
-	case len(args) > 0 && args[0] == "setup":
-		return "", nil
-	case len(names) > 0:
-		return names[0], nil
+	if len(names) == 0 {
+		return []string{os.Getenv("FORESHADOW_CONFIG")}
 	}
-	return os.Getenv("FORESHADOW_CONFIG"), nil
+	return names
 }

@@ -25,14 +25,10 @@ func (c *superviseCommand) Run(ctx context.Context, t terminal.Streams) error {
 	if err != nil {
 		return err
 	}
-	settingsFile, err := config.FileName(c.Flags)
-	if err != nil {
-		return err
-	}
 
 	sidecar.Supervise(ctx, sidecar.Options{
 		Command:        append([]string{program, "run"}, c.Flags...),
-		SettingsFile:   settingsFile,
+		SettingsFile:   config.FileNames(c.Flags)[0],
 		MemoryPressure: func() float64 { return machine.MemoryPressure("/") },
 		Log:            slog.New(slog.NewJSONHandler(t.Err, nil)),
 	})

@@ -19,7 +19,9 @@ var atlas = &tool{
 var (
 	// atlasNoTransaction matches the directive in the first lines of a file, which an empty line must follow.
 	atlasNoTransaction = regexp.MustCompile(`^(--.*\n)*-- ?atlas:txmode +none *\n(--.*\n)*[ \t]*\n`)
-	atlasUnsupported   = regexp.MustCompile(`(?m)^-- ?atlas:(delimiter|checkpoint|assert|txtar)\b`)
+	atlasCheckpoint    = regexp.MustCompile(`^(--.*\n)*-- ?atlas:checkpoint\b`)
+	atlasDelimiter     = regexp.MustCompile(`^(?:--.*\n)*-- ?atlas:delimiter +(\S.*?)\s*\n`)
+	atlasChecks        = regexp.MustCompile(`(?m)^-- ?atlas:(assert|txtar)\b`)
 )
 
 func identifyAtlas(f *file) *migration {
@@ -30,10 +32,21 @@ func identifyAtlas(f *file) *migration {
 	return &migration{key: key, version: parseVersion(key)}
 }
 
-func parseAtlas(_ *reader, m *migration, text string) ([]unit, error) {
-	if at := atlasUnsupported.FindStringIndex(text); at != nil {
-		return nil, refuse(m.at(text, at[0]), "this directive of Atlas is not supported", hintCommand)
+func parseAtlas(r *reader, m *migration, text string) ([]unit, error) {
+	if atlasCheckpoint.MatchString(text) && !r.isSingle {
+		r.skip(m.name, "a checkpoint, which atlas runs only on an empty database")
+		return nil, nil
 	}
+	if atlasChecks.MatchString(text) {
+		r.assume("the checks of %s hold; their results were not examined", m.name)
+	}
+	if match := atlasDelimiter.FindStringSubmatch(text); match != nil {
+		delimiter := strings.ReplaceAll(match[1], `\n`, "\n")
+		if !strings.HasPrefix(strings.TrimSpace(delimiter), "--") && strings.TrimSpace(delimiter) != "" { // these are valid SQL
+			text = match[0] + strings.ReplaceAll(text[len(match[0]):], delimiter, ";")
+		}
+	}
+
 	isBare := atlasNoTransaction.MatchString(text)
 	return []unit{{queries: []string{text}, byStatement: true, transaction: !isBare, forbidsTransaction: isBare}}, nil
 }

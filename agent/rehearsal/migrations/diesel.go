@@ -12,6 +12,7 @@ var diesel = &tool{
 	name:          "diesel",
 	rule:          "it sends each file as one query, which holds its locks until the end, also without its transaction",
 	marks:         func(f *file) bool { m := identifyDiesel(f); return m != nil && m.version != nil },
+	evidence:      commonNames,
 	layout:        nested,
 	identify:      identifyDiesel,
 	compare:       byKey,
@@ -30,7 +31,7 @@ func identifyDiesel(f *file) *migration {
 	return &migration{key: strings.ReplaceAll(prefix, "-", ""), version: parseVersion(prefix)}
 }
 
-func parseDiesel(_ *reader, m *migration, text string) ([]unit, error) {
+func parseDiesel(r *reader, m *migration, text string) ([]unit, error) {
 	if !hasStatement(text) {
 		return nil, refuse(m.path, "Diesel fails on a migration without a statement", "Remove it, or add SELECT 1.")
 	}
@@ -45,9 +46,11 @@ func parseDiesel(_ *reader, m *migration, text string) ([]unit, error) {
 	}
 
 	value := settings["run_in_transaction"]
-	if value != "true" && value != "false" {
-		return nil, refuse(name, "the file does not say whether the migration runs in a transaction",
-			"Set run_in_transaction to true or false.")
+	if value == "" {
+		value = "true"
+		if r.inDoubt("Diesel runs "+m.name+" in a transaction", "Diesel runs "+m.name+" without one, since metadata.toml asks for none") {
+			value = "false"
+		}
 	}
 	return []unit{{queries: []string{text}, transaction: value == "true", forbidsTransaction: value == "false"}}, nil
 }

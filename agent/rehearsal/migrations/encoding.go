@@ -44,10 +44,14 @@ func (t *tool) decode(f *file) (string, error) {
 	}
 
 	if !t.readsBOM && (isUTF16(content) || strings.HasPrefix(content, byteOrderMark)) {
-		return "", refuse(f.path, t.name+" cannot run a file that has a byte order mark or is in UTF-16",
-			"Save it as UTF-8 without a byte order mark.")
+		return "", refuseEncoding(f, t)
 	}
 	return decodeText(f.path, content)
+}
+
+func refuseEncoding(f *file, t *tool) error {
+	return refuse(f.path, t.name+" cannot run a file that has a byte order mark or is in UTF-16",
+		"Save it as UTF-8 without a byte order mark.")
 }
 
 // repairComments replaces invalid UTF-8 in comments, such as a name in Latin-1.

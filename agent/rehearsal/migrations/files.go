@@ -15,6 +15,8 @@ type file struct {
 	relative string // to Options.Path, with slashes
 	content  string // undecoded; empty until read is called
 	isRead   bool
+
+	isBrokenLink bool
 }
 
 func (f *file) base() string { return filepath.Base(f.path) }
@@ -22,6 +24,8 @@ func (f *file) base() string { return filepath.Base(f.path) }
 func (f *file) directory() string { return filepath.Dir(f.path) }
 
 func (f *file) isSQL() bool { return strings.EqualFold(filepath.Ext(f.path), ".sql") }
+
+func (f *file) isProgram() bool { return programExtension.MatchString(f.path) }
 
 func (f *file) read() (string, error) {
 	if !f.isRead {
@@ -63,7 +67,7 @@ func (r *reader) listFiles() (err error) {
 
 	for _, f := range r.files {
 		if f.isSQL() || r.isSingle {
-			if _, err := f.read(); err != nil {
+			if _, err := f.read(); err != nil && r.isSingle { // otherwise, the error recurs if the file is selected
 				return err
 			}
 		}
@@ -88,17 +92,29 @@ func (r *reader) listDirectory(prefix string, ancestors []fs.FileInfo) error {
 		}
 
 		info, err := os.Stat(f.path)
-		if err != nil {
-			return err
-		}
-		isLoop := info.IsDir() && slices.ContainsFunc(ancestors, func(a fs.FileInfo) bool { return os.SameFile(a, info) })
-		if info.IsDir() && !isLoop {
+		f.isBrokenLink = err != nil
+		switch {
+		case f.isBrokenLink || info.Mode().IsRegular():
+			r.files = append(r.files, f)
+		case !info.IsDir() || entry.Type()&fs.ModeSymlink != 0 && r.isListedElsewhere(f.path, info, ancestors):
+		default:
 			if err := r.listDirectory(f.relative+"/", append(ancestors, info)); err != nil {
 				return err
 			}
-		} else if info.Mode().IsRegular() {
-			r.files = append(r.files, f)
 		}
 	}
 	return nil
+}
+
+// isListedElsewhere reports whether a link leads back to an ancestor or to a visible directory below Options.Path, as
+// a link named latest does. Its migrations would run twice.
+func (r *reader) isListedElsewhere(link string, target fs.FileInfo, ancestors []fs.FileInfo) bool {
+	if slices.ContainsFunc(ancestors, func(a fs.FileInfo) bool { return os.SameFile(a, target) }) {
+		return true
+	}
+
+	root, _ := filepath.EvalSymlinks(r.Path) // both paths were just followed
+	resolved, _ := filepath.EvalSymlinks(link)
+	relative, err := filepath.Rel(root, resolved)
+	return err == nil && !strings.HasPrefix(relative, ".")
 }

@@ -12,23 +12,24 @@ import (
 )
 
 var flyway = &tool{
-	name:            "flyway",
-	rule:            "it runs each file in one transaction, unless all its statements need none",
-	marks:           func(f *file) bool { return strings.Contains(f.base(), "__") && identifyFlyway(f) != nil },
-	layout:          recursive,
-	identify:        identifyFlyway,
-	compare:         func(a, b *migration) int { return cmp.Or(compareVersions(a, b), byKey(a, b)) },
-	open:            openFlyway,
-	history:         "flyway_schema_history",
-	requireOrder:    true,
-	verify:          verifyFlyway,
-	readsBOM:        true,
-	acceptsCopyData: true,
-	parse:           func(r *reader, m *migration, text string) ([]unit, error) { return r.parseFlyway(m.file, text) },
-	surround:        addFlywayCallbacks,
-	afterCommit:     beginsAgain,
-	write:           writeFlyway,
-	howToRunAlone:   "put it into a separate file, with executeInTransaction=false in its .conf file",
+	name:             "flyway",
+	rule:             "it runs each file in one transaction, unless all its statements need none",
+	marks:            func(f *file) bool { return strings.Contains(f.base(), "__") && identifyFlyway(f) != nil },
+	evidence:         typicalNames,
+	layout:           recursive,
+	identify:         identifyFlyway,
+	compare:          func(a, b *migration) int { return cmp.Or(compareVersions(a, b), byKey(a, b)) },
+	open:             openFlyway,
+	history:          "flyway_schema_history",
+	outOfOrderOption: "outOfOrder=true",
+	verify:           verifyFlyway,
+	readsBOM:         true,
+	acceptsCopyData:  true,
+	parse:            func(r *reader, m *migration, text string) ([]unit, error) { return r.parseFlyway(m.file, text) },
+	surround:         addFlywayCallbacks,
+	afterCommit:      beginsAgain,
+	write:            writeFlyway,
+	howToRunAlone:    "put it into a separate file, with executeInTransaction=false in its .conf file",
 }
 
 // flywayName matches versioned and repeatable migrations. Baseline migrations do not apply to a database that has tables.
@@ -81,11 +82,9 @@ var flywayRunsAlone = regexp.MustCompile(`^((create|drop) (database|tablespace|s
 	`discard all|reindex( verbose)? (schema|database|system)|(create|drop)( unique)? index (?P<concurrently>concurrently)) `)
 
 func (r *reader) parseFlyway(f *file, text string) ([]unit, error) {
-	own, err := readScriptSettings(f)
+	own := r.readScriptSettings(f)
+	text, err := r.replacePlaceholders(f, text, own)
 	if err != nil {
-		return nil, err
-	}
-	if text, err = r.replacePlaceholders(f, text, own); err != nil {
 		return nil, err
 	}
 	u := unit{source: f, queries: []string{text}, byStatement: true}
@@ -100,7 +99,7 @@ func (r *reader) parseFlyway(f *file, text string) ([]unit, error) {
 		alone = append(alone, p)
 
 		waitsForTransactions := match[flywayRunsAlone.SubexpIndex("concurrently")] != ""
-		if waitsForTransactions && r.isFlywayEnabled("postgresql.transactional.lock") {
+		if waitsForTransactions && !r.flywayMayHave("postgresql.transactional.lock", "false", f.relative+" waits forever") {
 			return nil, refuse(u.place(0, p.offset), "this statement would wait forever for the transaction that holds Flyway's lock",
 				"Set flyway.postgresql.transactional.lock=false, or FLYWAY_POSTGRESQL_TRANSACTIONAL_LOCK=false, here and for deployments.")
 		}
@@ -110,8 +109,8 @@ func (r *reader) parseFlyway(f *file, text string) ([]unit, error) {
 	switch {
 	case isSet:
 		u.transaction = strings.EqualFold(setting, "true")
-	case !r.isFlywayEnabled("executeInTransaction"):
-	case len(alone) > 0 && len(alone) < countStatements(pieces) && !r.isFlywayEnabled("mixed"):
+	case r.flywayHas("executeInTransaction", "false"):
+	case len(alone) > 0 && len(alone) < countStatements(pieces) && !r.flywayMayHave("mixed", "true", "it refuses "+f.relative):
 		return nil, refuse(u.place(0, alone[0].offset), "Flyway refuses this statement beside others that run in a transaction",
 			"Put it into a separate file, or set executeInTransaction=false in "+f.base()+".conf.")
 	default:
@@ -120,7 +119,8 @@ func (r *reader) parseFlyway(f *file, text string) ([]unit, error) {
 
 	u.forbidsTransaction = !u.transaction
 	if u.forbidsTransaction && r.runsAtOnce {
-		return nil, refuse(f.path, "the file cannot run in the transaction of Flyway's setting group", hintCommand)
+		r.reading.sharesCommit = false
+		r.assume("each file has its own transaction despite Flyway's setting group, because %s cannot run in one", f.relative)
 	}
 	return []unit{u}, nil
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"foreshadow/sql/lexer"
-	"foreshadow/sql/quote"
 )
 
 // flywayCallback matches the callbacks of flyway migrate that run if it succeeds.
@@ -15,7 +14,7 @@ var flywayCallback = regexp.MustCompile(`^(afterConnect|afterMigrateOperationFin
 
 // callbackEvent returns the event for which Flyway runs a file, or "".
 func callbackEvent(f *file) string {
-	if match := flywayCallback.FindStringSubmatch(f.base()); match != nil && (f.isSQL() || programExtension.MatchString(f.path)) {
+	if match := flywayCallback.FindStringSubmatch(f.base()); match != nil && (f.isSQL() || f.isProgram()) {
 		return match[1]
 	}
 	return ""
@@ -31,12 +30,13 @@ func (r *reader) readCallbacks() (map[string][]unit, error) {
 		case event == "":
 			continue
 		case !f.isSQL():
-			return nil, notSQL(f.path)
+			r.assume("the callback %s does not affect the database; it was not run", f.relative)
+			continue
 		case strings.HasSuffix(event, "Statement"):
 			return nil, refuse(f.path, "a callback for each statement is not supported", hintCommand)
 		}
 
-		text, err := decodeText(f.path, f.content)
+		text, err := r.tool.decode(f)
 		if err != nil {
 			return nil, err
 		}
@@ -66,7 +66,7 @@ func (s *flywaySession) addCallbacks(events ...string) {
 // reset adds statements that undo settings, and then sets the search path.
 func (s *flywaySession) reset(statements ...string) {
 	if s.schema != "" {
-		statements = append(statements, "SET search_path = "+quote.Ident(s.schema)+`, "$user", public`)
+		statements = append(statements, setSearchPath(s.schema))
 	}
 	s.units = append(s.units, unit{source: s.source, queries: statements})
 }
@@ -95,7 +95,7 @@ func addFlywayCallbacks(r *reader, migrations []unit) ([]unit, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &flywaySession{callbacks: callbacks, schema: r.flywaySchema(), source: r.files[0]}
+	s := &flywaySession{callbacks: callbacks, schema: r.searchSchema, source: r.files[0]}
 	s.reset()
 	s.addCallbacks("afterConnect")
 	connected := len(s.units)

@@ -10,91 +10,106 @@ import (
 	"time"
 )
 
-// flywayDefaults lists the settings that decide what Flyway runs, with their defaults.
-var flywayDefaults = map[string]string{"mixed": "false", "group": "false", "executeInTransaction": "true",
-	"outOfOrder": "false", "placeholderReplacement": "true", "postgresql.transactional.lock": "true",
-	"defaultSchema": "", "schemas": ""}
-
-// fixedFlywayDefaults lists further ones, of which only the defaults are supported.
-var fixedFlywayDefaults = map[string]string{"sqlMigrationPrefix": "V", "repeatableSqlMigrationPrefix": "R",
+// unappliedFlywaySettings lists the settings that can change what Flyway runs, but that a test does not apply, with
+// their defaults.
+var unappliedFlywaySettings = map[string]string{"sqlMigrationPrefix": "V", "repeatableSqlMigrationPrefix": "R",
 	"sqlMigrationSeparator": "__", "sqlMigrationSuffixes": ".sql", "encoding": "UTF-8", "target": "latest",
 	"placeholderPrefix": "${", "placeholderSuffix": "}", "skipExecutingMigrations": "false",
 	"skipDefaultCallbacks": "false", "cherryPick": "", "errorOverrides": "", "initSql": "", "callbacks": "",
 	"callbackLocations": "", "resolvers": ""}
 
-func openFlyway(r *reader) (err error) {
-	r.settings, err = readSettings(r.settingsDirectories(), "conf/flyway.conf", "flyway.conf", "flyway.toml", "flyway.user.toml")
-	if err != nil {
-		return err
-	}
+func openFlyway(r *reader) error {
+	directories := r.settingsDirectories()
+	r.settings = flywaySettingsOfFramework(r.readSettings(directories, "application.yaml", "application.yml", "application.properties"))
+	maps.Copy(r.settings, r.readSettings(directories, "conf/flyway.conf", "flyway.conf", "flyway.toml", "flyway.user.toml"))
+	r.isGuess = r.isGuess && len(r.settings) == 0
 
-	for _, name := range slices.Sorted(maps.Keys(fixedFlywayDefaults)) {
-		if !strings.EqualFold(r.flywaySetting(name), fixedFlywayDefaults[name]) {
-			return refuse(r.Path, "Flyway's setting "+name+" is not supported", hintCommand)
-		}
-	}
-	for _, key := range slices.Sorted(maps.Keys(r.settings)) {
-		if dependsOnEnvironment(key) {
-			return refuse(r.Path, "Flyway's setting "+key+" applies only to one environment",
-				"Move it into the table [flyway]. "+hintCommand)
+	for _, name := range slices.Sorted(maps.Keys(unappliedFlywaySettings)) {
+		if value := r.flywaySetting(name); value != "" && !strings.EqualFold(value, unappliedFlywaySettings[name]) {
+			r.assume("Flyway's setting %s does not affect these migrations; it was not applied", name)
+			r.isGuess = r.isGuess || strings.HasPrefix(name, "sqlMigration") // it may run files with other names
 		}
 	}
 
-	r.runsAtOnce = r.isFlywayEnabled("group")
-	r.OutOfOrder = r.OutOfOrder || r.isFlywayEnabled("outOfOrder")
+	firstSchema, _, _ := strings.Cut(r.flywaySetting("schemas"), ",")
+	r.searchSchema = cmp.Or(r.flywaySetting("defaultSchema"), strings.TrimSpace(firstSchema))
+	r.historySchema = r.searchSchema
+	r.historyName = cmp.Or(r.flywaySetting("table"), r.historyName)
+	r.runsAtOnce = r.flywayHas("group", "true")
+	r.ignoresChanges = r.flywayHas("validateOnMigrate", "false")
+	r.OutOfOrder = r.OutOfOrder || r.flywayHas("outOfOrder", "true")
+	r.forbidsOutOfOrder = r.flywayHas("outOfOrder", "false") && !r.ignoresChanges
 	return nil
 }
 
-// dependsOnEnvironment reports whether a key of flyway.toml overrides one of the listed settings for an environment.
-func dependsOnEnvironment(key string) bool {
-	_, name, isOverride := strings.Cut(key, ".flyway.")
-	isListed := func(listed string) bool { return strings.EqualFold(listed, name) }
-	return isOverride && (slices.ContainsFunc(slices.Collect(maps.Keys(flywayDefaults)), isListed) ||
-		slices.ContainsFunc(slices.Collect(maps.Keys(fixedFlywayDefaults)), isListed))
+// frameworkKey matches the key of a setting in Spring Boot, Quarkus or Micronaut.
+var frameworkKey = regexp.MustCompile(`^(?:spring\.flyway|quarkus\.flyway|flyway\.datasources\.default)\.(placeholders\.)?(.*)`)
+
+// flywaySettingsOfFramework returns the settings for Flyway under its own keys. It omits values that the framework
+// takes from elsewhere, such as ${DB_SCHEMA}.
+func flywaySettingsOfFramework(all map[string]string) map[string]string {
+	settings := map[string]string{}
+	for key, value := range all {
+		match := frameworkKey.FindStringSubmatch(key)
+		switch {
+		case match == nil || strings.Contains(value, "${"):
+		case match[1] != "":
+			settings["flyway.placeholders."+match[2]] = value
+		default:
+			settings["flyway."+strings.NewReplacer("-", "", "_", "").Replace(match[2])] = value
+		}
+	}
+	return settings
 }
 
 var wordBoundary = regexp.MustCompile(`([a-z])\.?([A-Z])|\.`)
 
-// flywaySetting returns the value of a setting such as outOfOrder. The variable FLYWAY_OUT_OF_ORDER takes precedence.
+// flywaySetting returns the value of a setting such as outOfOrder, or "" if none was found. The variable
+// FLYWAY_OUT_OF_ORDER takes precedence.
 func (r *reader) flywaySetting(name string) string {
 	variable := "FLYWAY_" + strings.ToUpper(wordBoundary.ReplaceAllString(name, "${1}_$2"))
+	environment := "environments." + strings.ToLower(cmp.Or(os.Getenv("FLYWAY_ENVIRONMENT"), r.settings["flyway.environment"], "default"))
 	key := strings.ToLower(name)
 	camelKey := strings.Replace(key, "transactional.lock", "transactionallock", 1) // as flyway.toml spells it
-	environment := strings.ToLower(cmp.Or(os.Getenv("FLYWAY_ENVIRONMENT"), r.settings["flyway.environment"], "default"))
-	return cmp.Or(os.Getenv(variable), r.settings["flyway."+key], r.settings["flyway."+camelKey],
-		r.settings["environments."+environment+"."+key], flywayDefaults[name], fixedFlywayDefaults[name])
+
+	value := os.Getenv(variable)
+	for _, prefix := range []string{environment + ".flyway.", "flyway.", environment + "."} {
+		value = cmp.Or(value, r.settings[prefix+key], r.settings[prefix+camelKey])
+	}
+	return value
 }
 
-func (r *reader) isFlywayEnabled(name string) bool {
-	return strings.EqualFold(r.flywaySetting(name), "true")
+func (r *reader) flywayHas(name, value string) bool {
+	return strings.EqualFold(r.flywaySetting(name), value)
 }
 
-// flywaySchema returns the schema that Flyway puts first in the search path, or "".
-func (r *reader) flywaySchema() string {
-	first, _, _ := strings.Cut(r.flywaySetting("schemas"), ",")
-	return cmp.Or(r.flywaySetting("defaultSchema"), strings.TrimSpace(first))
+// flywayMayHave reports whether a setting can have the value that a migration needs. One that was not found is assumed
+// to have it, since a build tool or the deployment may set it. otherwise says what happens if that is wrong.
+func (r *reader) flywayMayHave(name, value, otherwise string) bool {
+	if r.flywaySetting(name) != "" {
+		return r.flywayHas(name, value)
+	}
+	r.assume("deployments set flyway.%s=%s, which no settings file shows; with Flyway's default, %s", name, value, otherwise)
+	return true
 }
 
 // readScriptSettings reads the optional .conf file of a migration.
-func readScriptSettings(f *file) (map[string]string, error) {
-	settings, err := readSettings([]string{f.directory()}, f.base()+".conf")
-	if err != nil {
-		return nil, err
+func (r *reader) readScriptSettings(f *file) map[string]string {
+	settings := map[string]string{}
+	for key, value := range r.readSettings([]string{f.directory()}, f.base()+".conf") {
+		settings[strings.TrimPrefix(key, "flyway.")] = value
 	}
-	for _, key := range slices.Sorted(maps.Keys(settings)) {
-		isDefault := key == "encoding" && strings.EqualFold(settings[key], "UTF-8")
-		if key != "executeintransaction" && key != "placeholderreplacement" && !isDefault {
-			return nil, refuse(f.path+".conf", "the setting "+key+" is not supported", hintCommand)
-		}
+	if settings["shouldexecute"] != "" {
+		r.assume("the condition shouldExecute of %s holds", f.relative)
 	}
-	return settings, nil
+	return settings
 }
 
 var placeholder = regexp.MustCompile(`\$\{[^}\n]+\}`)
 
 // replacePlaceholders substitutes Flyway's placeholders, unless the settings turn that off.
 func (r *reader) replacePlaceholders(f *file, text string, own map[string]string) (string, error) {
-	if !strings.EqualFold(cmp.Or(own["placeholderreplacement"], r.flywaySetting("placeholderReplacement")), "true") {
+	if strings.EqualFold(cmp.Or(own["placeholderreplacement"], r.flywaySetting("placeholderReplacement")), "false") {
 		return text, nil
 	}
 
@@ -114,7 +129,7 @@ func (r *reader) replacePlaceholders(f *file, text string, own map[string]string
 		case "flyway:timestamp":
 			return time.Now().Format(time.DateTime)
 		case "flyway:defaultschema":
-			return cmp.Or(r.flywaySchema(), "public")
+			return cmp.Or(r.searchSchema, "public")
 		}
 
 		if missing == nil {

@@ -10,6 +10,7 @@ var golangMigrate = &tool{
 	name:        "golang-migrate",
 	rule:        "it sends each file as one query, which holds its locks until the end of the file",
 	marks:       func(f *file) bool { return f.isSQL() && identifyGolangMigrate(f) != nil },
+	evidence:    commonNames,
 	isAmbiguous: true,
 	identify:    identifyGolangMigrate,
 	compare:     byVersion,

@@ -6,17 +6,17 @@ import (
 )
 
 var goose = &tool{
-	name:          "goose",
-	rule:          "it runs each file in one transaction, unless the file says NO TRANSACTION",
-	marks:         contentMatches(`--\s*\+goose\b`),
-	identify:      identifyGoose,
-	compare:       byVersion,
-	history:       "goose_db_version",
-	requireOrder:  true,
-	parse:         parseGoose,
-	usesPool:      true,
-	write:         oneFile("%s_safer.sql", "-- +goose NO TRANSACTION\n-- +goose Up\n", gooseStep),
-	howToRunAlone: "add -- +goose NO TRANSACTION, and keep the statement apart from others",
+	name:             "goose",
+	rule:             "it runs each file in one transaction, unless the file says NO TRANSACTION",
+	marks:            contentMatches(`--\s*\+goose\b`),
+	identify:         identifyGoose,
+	compare:          byVersion,
+	history:          "goose_db_version",
+	outOfOrderOption: "-allow-missing",
+	parse:            parseGoose,
+	usesPool:         true,
+	write:            oneFile("%s_safer.sql", "-- +goose NO TRANSACTION\n-- +goose Up\n", gooseStep),
+	howToRunAlone:    "add -- +goose NO TRANSACTION, and keep the statement apart from others",
 }
 
 const gooseStep = "\n-- +goose StatementBegin\n%s\n-- +goose StatementEnd\n"

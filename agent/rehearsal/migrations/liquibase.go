@@ -43,15 +43,15 @@ func (c *changeset) isEnabled(attribute string, byDefault bool) bool {
 
 // These patterns match the lines of formatted SQL.
 var (
-	formattedHeader = regexp.MustCompile(`(?i)^\s*--\s*liquibase\s*formatted.*`)
-	changesetLine   = regexp.MustCompile(`(?i)^\s*--\s*changeset\s+("[^"]+"|[^:]+):("[^"]+"|\S+)(.*)`)
-	propertyLine    = regexp.MustCompile(`(?i)^\s*--\s*property\s+name:\s*(\S+)\s+value:\s*(\S+)` +
-		`(?:\s+dbms:(\S+))?(?:\s+global:true)?\s*$`)
-	validChecksum = regexp.MustCompile(`(?i)^--\s*validCheckSum:? (.*)`)
-	omittedLine   = regexp.MustCompile(`(?i)^--\s*comment:? |^\s*--\s*rollback `)
-	rollbackBlock = regexp.MustCompile(`(?i)^\s*/\*\s*liquibase\s*rollback\s*$`)
+	formattedHeader  = regexp.MustCompile(`(?i)^\s*--\s*liquibase\s*formatted.*`)
+	changesetLine    = regexp.MustCompile(`(?i)^\s*--\s*changeset\s+("[^"]+"|[^:]+):("[^"]+"|\S+)(.*)`)
+	propertyLine     = regexp.MustCompile(`(?i)^\s*--\s*property\s+name:\s*(\S+)\s+value:\s*("[^"]*"|\S+)(.*)`)
+	preconditionLine = regexp.MustCompile(`(?i)^\s*--\s*precondition(s|-)`)
+	validChecksum    = regexp.MustCompile(`(?i)^--\s*validCheckSum:? (.*)`)
+	omittedLine      = regexp.MustCompile(`(?i)^--\s*comment:? |^\s*--\s*rollback `)
+	rollbackBlock    = regexp.MustCompile(`(?i)^\s*/\*\s*liquibase\s*rollback\s*$`)
 	// otherDirective matches the directives that are not supported, and those that Liquibase rejects as misspelled.
-	otherDirective = regexp.MustCompile(`(?i)^\s*--\s*(changeset|property\s.*:.*:|precondition(s|-)|ignore(Lines)?:|` +
+	otherDirective = regexp.MustCompile(`(?i)^\s*--\s*(changeset|property\s.*:.*:|ignore(Lines)?:|` +
 		`include(All)?\s+\w+:|liquibase\s*formatted)|^--\s*comments\b`)
 
 	leadingWord = regexp.MustCompile(`^\w+`)
@@ -70,14 +70,14 @@ func identifyLiquibase(f *file) *migration {
 	return &migration{}
 }
 
-func openLiquibase(r *reader) (err error) {
-	r.settings, err = readSettings(r.settingsDirectories(), "liquibase.properties")
-	return err
+func openLiquibase(r *reader) error {
+	r.settings = r.readSettings(r.settingsDirectories(), "liquibase.properties")
+	return nil
 }
 
 // splitChangesets returns the changesets of a file. It adds the file's properties to r.settings.
 func (r *reader) splitChangesets(f *file) (all []*migration, err error) {
-	text, err := decodeText(f.path, f.content)
+	text, err := r.tool.decode(f)
 	if err != nil {
 		return nil, err
 	}
@@ -115,11 +115,15 @@ func (r *reader) splitChangesets(f *file) (all []*migration, err error) {
 			id := r.expandProperties(strings.Trim(name[1], `"`) + ":" + strings.Trim(name[2], `"`))
 			current = newChangeset(f, &changeset{id: id, line: i, attributes: parseAttributes(header + r.expandProperties(name[3]))})
 		case property != nil:
-			r.defineProperty(property[1], property[2], property[3])
-		case current == nil && (otherDirective.MatchString(line) || hasStatement(strings.Join(lines[:i+1], "\n"))):
-			return nil, refuse(place, "this precedes the first changeset, or is not supported",
+			r.defineProperty(property[1], strings.Trim(property[2], `"`), parseAttributes(property[3])["dbms"])
+		case current == nil && otherDirective.MatchString(line):
+			return nil, refuse(place, "this directive of Liquibase is misspelled or not supported",
 				"Write --changeset author:id first. "+hintCommand)
+		case current == nil && hasStatement(strings.Join(lines[:i+1], "\n")):
+			r.assume("the statements before the first changeset of %s are not meant to run; Liquibase ignores them", f.relative)
 		case current == nil || omittedLine.MatchString(line):
+		case preconditionLine.MatchString(line):
+			current.assumption = "the preconditions of " + current.name + " hold; they were not evaluated"
 		case checksum != nil:
 			current.changeset.attributes["validchecksum"] += " " + checksum[1]
 		case otherDirective.MatchString(line):
@@ -183,17 +187,21 @@ func parseChangeset(r *reader, m *migration, _ string) ([]unit, error) {
 	c := m.changeset
 	place := fmt.Sprintf("%s:%d", m.path, c.line+1)
 	filters := c.attributes["context"] + c.attributes["contextfilter"] + c.attributes["labels"]
-	switch {
-	case !c.isEnabled("failonerror", true) || c.attributes["runwith"] != "":
-		return nil, refuse(place, "the attributes failOnError and runWith are not supported", hintCommand)
-	case strings.Contains(filters, "@") || filters != "" && r.filtersChangesets():
-		return nil, refuse(place, "whether this changeset runs depends on contexts or labels", hintCommand)
-	case findDownSection(c.sql) >= 0:
-		return nil, refuseDownSection(place)
-	case strings.TrimSpace(c.sql) == "":
+	if strings.TrimSpace(c.sql) == "" {
 		return nil, refuse(place, "Liquibase rejects an empty changeset", "Remove it.")
-	case strings.ContainsAny(c.attributes["enddelimiter"], `\"`):
-		return nil, refuse(place, "an endDelimiter that is quoted or has a backslash is not supported", hintCommand)
+	}
+	if offset := findComment(c.sql, downMarker); offset >= 0 {
+		return nil, refuseDownSection(place)
+	}
+
+	if strings.Contains(filters, "@") || filters != "" && r.filtersChangesets() {
+		r.assume("the contexts and labels of deployments select %s", m.name)
+	}
+	if !c.isEnabled("failonerror", true) {
+		r.assume("an error in %s matters, although Liquibase ignores it", m.name)
+	}
+	if c.attributes["runwith"] != "" { // psql splits the text itself
+		return []unit{{queries: []string{c.sql}, line: c.line, byStatement: true}}, nil
 	}
 
 	isBare := !c.isEnabled("runintransaction", true)

@@ -1,6 +1,7 @@
 package migrations
 
 import (
+	"cmp"
 	"encoding/xml"
 	"io"
 	"maps"
@@ -24,7 +25,7 @@ func isChangelog(f *file) bool {
 }
 
 // listChangesets orders the files as the directory's changelog does, and splits them. Without a changelog, they are
-// ordered as by includeAll.
+// ordered by their numbers.
 func listChangesets(r *reader, files []*migration) (all []*migration, err error) {
 	var changelogs []*file
 	for _, f := range r.files {
@@ -40,6 +41,7 @@ func listChangesets(r *reader, files []*migration) (all []*migration, err error)
 	switch len(changelogs) {
 	case 0:
 		r.isOrderUncertain = true
+		slices.SortStableFunc(files, comparePlain)
 	case 1:
 		if files, err = r.includedFiles(changelogs[0], files); err != nil {
 			return nil, err
@@ -59,6 +61,7 @@ func listChangesets(r *reader, files []*migration) (all []*migration, err error)
 		}
 
 		for _, m := range changesets {
+			m.assumption = cmp.Or(m.assumption, f.assumption)
 			if c := m.changeset; c.isEnabled("ignore", false) || !forPostgres(c.attributes["dbms"]) {
 				r.skip(m.name, "ignored by liquibase")
 			} else {
@@ -77,7 +80,7 @@ type element struct {
 
 // supportedAttributes lists the supported elements of a changelog, with their attributes.
 var supportedAttributes = map[string][]string{
-	"include":    {"file", "relativeToChangelogFile"},
+	"include":    {"file", "relativeToChangelogFile", "errorIfMissing"},
 	"includeAll": {"path", "relativeToChangelogFile", "errorIfMissingOrEmpty"},
 	"property":   {"name", "value", "dbms", "global"},
 }
@@ -91,12 +94,17 @@ func (r *reader) includedFiles(changelog *file, files []*migration) (included []
 
 	for _, e := range elements {
 		supported, isSupported := supportedAttributes[e.name]
-		if !isSupported {
+		if strings.EqualFold(e.name, "changeSet") {
 			return nil, notSQL(changelog.path)
+		}
+		if !isSupported {
+			r.assume("%s in %s does not affect these migrations; it was not applied", e.name, changelog.relative)
+			continue
 		}
 		for _, name := range slices.Sorted(maps.Keys(e.attributes)) {
 			if !slices.Contains(supported, name) {
-				return nil, refuse(changelog.path, "the attribute "+name+" of "+e.name+" is not supported", hintCommand)
+				r.assume("the attribute %s of %s in %s does not affect these migrations; it was not applied",
+					name, e.name, changelog.relative)
 			}
 		}
 
@@ -106,7 +114,8 @@ func (r *reader) includedFiles(changelog *file, files []*migration) (included []
 		}
 
 		found := e.find(changelog, files)
-		if len(found) == 0 && e.attributes["errorIfMissingOrEmpty"] != "false" {
+		isOptional := e.attributes["errorIfMissingOrEmpty"] == "false" || e.attributes["errorIfMissing"] == "false"
+		if len(found) == 0 && !isOptional {
 			return nil, refuse(changelog.path, "it includes "+e.attributes["file"]+e.attributes["path"]+
 				", which is not an SQL file in the directory", "Specify a directory that contains both. "+hintLiquibase)
 		}
@@ -126,7 +135,8 @@ func (r *reader) includedFiles(changelog *file, files []*migration) (included []
 }
 
 // find returns the files that an element includes. A path that is not relative to the changelog is relative to a
-// directory that is not known, so the nearest one above the changelog that has such files is taken.
+// directory that is not known, so the nearest one above the changelog that has such files is taken,
+// or else one below it.
 func (e element) find(changelog *file, files []*migration) (found []*migration) {
 	wanted := normalizeChangelogPath(e.attributes["file"] + e.attributes["path"])
 	for base := changelog.directory(); ; base = filepath.Dir(base) {
@@ -136,10 +146,18 @@ func (e element) find(changelog *file, files []*migration) (found []*migration) 
 				found = append(found, m)
 			}
 		}
-		if len(found) > 0 || e.attributes["relativeToChangelogFile"] == "true" || base == filepath.Dir(base) {
+		if len(found) > 0 || e.attributes["relativeToChangelogFile"] == "true" {
 			return found
 		}
+		if base == filepath.Dir(base) {
+			break
+		}
 	}
+
+	return slices.DeleteFunc(slices.Clone(files), func(m *migration) bool {
+		name := filepath.ToSlash(m.path)
+		return !strings.HasSuffix(name, "/"+wanted) && (e.name != "includeAll" || !strings.Contains(name, "/"+wanted+"/"))
+	})
 }
 
 func normalizeChangelogPath(name string) string {

@@ -11,9 +11,13 @@ import (
 // so it can split the body of a function, which the server then rejects.
 const liquibaseToken = `(?s)--[^\n]*|/\*.*?\*/|'(?:[^'\\]|\\.|'')*'|"[^"]*"|\s+|[\pL\w]+|.`
 
+// delimiterSyntax matches the quotes, the white space and the escapes of an endDelimiter, which may be a pattern such as
+// \nGO. Its group is an escaped character.
+var delimiterSyntax = regexp.MustCompile(`"|\\[nrs][*+?]?|\\(.)`)
+
 // split returns the queries that Liquibase sends for a changeset.
 func (c *changeset) split() (queries []string) {
-	delimiter := cmp.Or(c.attributes["enddelimiter"], ";")
+	delimiter := cmp.Or(delimiterSyntax.ReplaceAllString(c.attributes["enddelimiter"], "$1"), ";")
 	pattern := liquibaseToken
 	if !isWord.MatchString(delimiter) && delimiter != "/" {
 		pattern = regexp.QuoteMeta(delimiter) + "|" + pattern

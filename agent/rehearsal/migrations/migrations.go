@@ -1,15 +1,26 @@
 // Package migrations reads a directory of migrations as the tool that owns it would, and writes the script of a release
-// test. It refuses what it cannot read in the same way. The command line calls it. It never connects to a server.
+// test. The command line calls it. It never connects to a server.
 //
 // A tool selects and orders the files (tools.go, selection.go), its history table decides which of them are pending
-// (pending.go), and each of those is parsed into the queries that the tool would send. The script has explicit
+// (history.go, pending.go), and each of those is parsed into the queries that the tool would send. The script has explicit
 // transactions wherever the tool or a query with several statements has one (script.go).
+//
+// What the files do not show is handled in one of three ways:
+//
+//   - If it changes the statements or their transactions, there is a plan for each possibility (readings.go).
+//   - If it decides only whether the tool accepts the files, or may leave some out, the plan runs them, and states that
+//     assumption. Earlier releases judged such directories, so they must not be refused.
+//   - A directory is refused only if the tool would fail whatever its options, or if a migration cannot be tested.
 package migrations
 
 import (
 	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
 
 	"foreshadow/agent/postgres/ledger"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -25,15 +36,16 @@ const (
 
 // Instance gives access to the history tables of the database that is migrated.
 type Instance interface {
-	// HistoryTables returns those of the tables in ledger.Queries that exist.
-	HistoryTables() ([]string, error)
-	History(table string) ([]ledger.Entry, error)
+	// Tables returns the tables of all schemas that have one of the names.
+	Tables(names []string) ([]ledger.Table, error)
+	// History reads a table in one of ledger.Formats.
+	History(format string, table ledger.Table) ([]ledger.Entry, error)
 }
 
 // Options select the migrations.
 type Options struct {
 	Path         string // a file or a directory
-	Tool         string // one of Tools; if empty, the tool is recognized
+	Tool         string // one of Tools, optionally followed by @ and its version; if empty, the tool is recognized
 	After        string // skip this migration and all earlier ones
 	Pending      bool   // skip the migrations that the instance has
 	OutOfOrder   bool   // accept a pending migration that precedes an applied one
@@ -54,8 +66,17 @@ type Plan struct {
 	Skipped []Skipped
 	Remarks []string // the rule that was applied, and its limits
 
-	// AllApplied is set if the directory has migrations, but none is pending.
+	// Assumptions are clauses that must hold for the verdict to apply.
+	Assumptions []string
+	// Alternatives are the plans for other ways in which the tool may run the files. Only what passes all of them is safe.
+	// Reading says, as a clause, when a plan applies.
+	Alternatives []*Plan
+	Reading      string
+
+	// AllApplied is set if the directory has migrations, but no statement is pending. IsEmpty is also set if a migration
+	// is pending that has no statement.
 	AllApplied bool
+	IsEmpty    bool
 	// HasTransactions is set if Script states its transactions. Otherwise, it is one file that belongs to no tool.
 	HasTransactions bool
 
@@ -67,14 +88,17 @@ type Plan struct {
 // migration is a file, or a changeset of Liquibase.
 type migration struct {
 	*file
-	name    string   // identifies it in the report and in Options.After
-	key     string   // identifies it in the history table
-	aliases []string // other keys that the history table may have for it
-	version version  // nil if it has none
+	name         string   // identifies it in the report and in Options.After
+	key          string   // identifies it in the history table
+	directoryKey string   // distinguishes the keys of a further directory
+	aliases      []string // other keys that the history table may have for it
+	version      version  // nil if it has none
 
 	description string     // as the history table has it
 	changeset   *changeset // only for Liquibase
 	refusal     error      // is returned if the migration is selected
+	assumption  string     // is stated if the migration is selected
+	isIgnored   bool       // it looks like a migration, but the tool does not run it
 	isMisnamed  bool       // the tool rejects it because of its name
 }
 
@@ -88,6 +112,7 @@ type unit struct {
 	comments    string // those for Foreshadow, which the tool may not send
 
 	forbidsTransaction bool // the file asks the tool not to begin one
+	isPipeline         bool // the statements of a query share a transaction, which is not a transaction block
 	isContinued        bool // the next unit runs in the same transaction
 }
 
@@ -102,13 +127,43 @@ type reader struct {
 	root      string            // the directory that the tool reads
 	settings  map[string]string // the tool's own
 
-	isOrderUncertain bool // the tool may sort by characters or by numbers
-	runsAtOnce       bool // all pending migrations share one transaction
+	toolVersion *versionRange // as Options.Tool gives it
+	reading     reading
+
+	historyName   string
+	historySchema string // the one that the tool or its settings name
+	searchSchema  string // the one that the tool puts first in the search path
+
+	isGuess           bool // only the names of the files suggest the tool
+	lacksHistory      bool // the instance has no table with the name of the tool's history
+	hasJournal        bool // Drizzle's journal selects the migrations
+	isOrderUncertain  bool // the tool may sort by characters or by numbers
+	runsAtOnce        bool // all pending migrations share one transaction
+	ignoresChanges    bool // the tool accepts an applied migration that differs from its entry
+	forbidsOutOfOrder bool // the tool's settings rule out a pending migration before an applied one
 }
 
 // Read selects and parses the migrations.
 func Read(o Options) (*Plan, error) {
 	r := &reader{Options: o, plan: &Plan{}}
+	plan, err := r.read()
+	mayBePlain := r.isGuess && (r.tool.evidence == commonNames || r.lacksHistory)
+	if err == nil || !mayBePlain {
+		return plan, err
+	}
+
+	// Other tools and scripts use the same names, and may accept what this tool does not.
+	o.Tool = plain.name
+	asPlain := &reader{Options: o, plan: &Plan{}}
+	asPlain.assume("these are plain files: their names suggest %s, but the instance does not confirm that, and with "+
+		"--tool %[1]s the test stops (%s)", r.tool.name, strings.ReplaceAll(sqlerr.From(err).Message, r.Path+string(filepath.Separator), ""))
+	if plan, plainErr := asPlain.read(); plainErr == nil {
+		return plan, nil
+	}
+	return nil, err
+}
+
+func (r *reader) read() (*Plan, error) {
 	if err := r.listFiles(); err != nil {
 		return nil, err
 	}
@@ -125,22 +180,29 @@ func Read(o Options) (*Plan, error) {
 		return nil, err
 	}
 
-	if r.plan.units, err = r.parseAll(selected); err != nil {
+	plans, err := r.planReadings(selected)
+	if err != nil {
 		return nil, err
+	}
+	plans[0].Alternatives = plans[1:]
+	return plans[0], nil
+}
+
+// writePlan parses the migrations in the current reading, and writes their script.
+func (r *reader) writePlan(selected []*migration) (err error) {
+	if r.plan.units, err = r.parseAll(selected); err != nil {
+		return err
 	}
 	if len(r.plan.units) == 0 {
 		r.plan.AllApplied = true
-		return r.plan, nil
+		return nil
 	}
-	return r.plan, r.writeScript()
+	return r.writeScript()
 }
 
 // parseAll returns the units of the migrations, and those that the tool adds.
 func (r *reader) parseAll(selected []*migration) (units []unit, err error) {
 	for _, m := range selected {
-		if m.refusal != nil {
-			return nil, m.refusal
-		}
 		text, err := r.tool.decode(m.file)
 		if err != nil {
 			return nil, err
@@ -156,10 +218,17 @@ func (r *reader) parseAll(selected []*migration) (units []unit, err error) {
 		}
 	}
 
+	if r.searchSchema != "" && r.tool != flyway && len(units) > 0 { // Flyway sets it again after each migration
+		units = slices.Insert(units, 0, unit{source: units[0].source, queries: []string{setSearchPath(r.searchSchema)}})
+	}
 	if r.tool.surround != nil {
 		return r.tool.surround(r, units)
 	}
 	return units, nil
+}
+
+func setSearchPath(schema string) string {
+	return "SET search_path = " + quote.Ident(schema) + `, "$user", public`
 }
 
 func (r *reader) skip(name, reason string) {
@@ -168,6 +237,12 @@ func (r *reader) skip(name, reason string) {
 
 func (r *reader) remark(format string, args ...any) {
 	r.plan.Remarks = append(r.plan.Remarks, fmt.Sprintf(format, args...))
+}
+
+func (r *reader) assume(format string, args ...any) {
+	if clause := fmt.Sprintf(format, args...); !slices.Contains(r.plan.Assumptions, clause) {
+		r.plan.Assumptions = append(r.plan.Assumptions, clause)
+	}
 }
 
 // hintCommand is the way out for everything that only the tool can run.

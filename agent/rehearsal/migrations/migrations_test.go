@@ -16,12 +16,25 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// histories is an instance with history tables.
+// histories is an instance with history tables. Those that are named with a schema are outside the search path.
 type histories map[string][]ledger.Entry
 
-func (h histories) HistoryTables() ([]string, error) { return slices.Collect(maps.Keys(h)), nil }
+func (h histories) Tables(names []string) (tables []ledger.Table, err error) {
+	for _, written := range slices.Sorted(maps.Keys(h)) {
+		table := ledger.Table{Schema: "public", Name: written, InSearchPath: true}
+		if schema, name, isQualified := strings.Cut(written, "."); isQualified {
+			table = ledger.Table{Schema: schema, Name: name}
+		}
+		if slices.Contains(names, table.Name) {
+			tables = append(tables, table)
+		}
+	}
+	return tables, nil
+}
 
-func (h histories) History(table string) ([]ledger.Entry, error) { return h[table], nil }
+func (h histories) History(_ string, table ledger.Table) ([]ledger.Entry, error) {
+	return h[table.String()], nil
+}
 
 // TestDirectories runs the files in testdata. The input of a command has files as in txtar, except that a name follows
 // "==". The lines before the first file describe history entries: table, key, name, checksum, and "earlier" or "failed",
@@ -114,8 +127,15 @@ func describe(plan *Plan, withRemarks bool) string {
 	for _, s := range plan.Skipped {
 		lines = append(lines, s.File+": "+s.Reason)
 	}
+	for _, clause := range plan.Assumptions {
+		lines = append(lines, "assumes: "+clause)
+	}
 	if withRemarks {
 		lines = append(lines, plan.Remarks...)
+	}
+	for _, other := range plan.Alternatives {
+		script, _, _ := strings.Cut(describe(other, false), "\n")
+		lines = append(lines, "if "+other.Reading+": "+script)
 	}
 	return strings.Join(lines, "\n")
 }
@@ -159,5 +179,31 @@ func TestSymbolicLinksAreFollowed(t *testing.T) {
 	link("shared/3_submodule", "../absent")
 	if _, err := Read(o); err == nil || !strings.Contains(err.Error(), "3_submodule") {
 		t.Errorf("with a dangling link: got %v, want an error that names it", err)
+	}
+}
+
+func TestLinksThatLeadToNoNewMigrationAreIgnored(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	writeFile(t, filepath.Join(dir, "v2/1_a.sql"), "DROP TABLE a")
+	for name, target := range map[string]string{"README.md": "../absent.md", "v2/1_a.down.sql": "absent.sql", "latest": "v2"} {
+		if err := os.Symlink(target, filepath.Join(dir, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	plan, err := Read(Options{Path: dir, Instance: histories{}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := describe(plan, false), "plain: DROP TABLE a\nv2/1_a.down.sql: down migration"; got != want {
+		t.Errorf("plan = %q, want %q", got, want)
+	}
+
+	if err := os.Symlink("absent.sql", filepath.Join(dir, "2_b.sql")); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Read(Options{Path: dir, Instance: histories{}}); err == nil || !strings.Contains(err.Error(), "2_b.sql") {
+		t.Errorf("with a migration that cannot be read: got %v, want an error that names it", err)
 	}
 }

@@ -18,11 +18,11 @@ var nodePgMigrate = &tool{
 		r.runsAtOnce = true
 		return nil
 	},
-	history:       "pgmigrations",
-	hasTextKeys:   true,
-	requireOrder:  true,
-	parse:         parseNodePgMigrate,
-	howToRunAlone: "use a JavaScript migration that calls pgm.noTransaction()",
+	history:          "pgmigrations",
+	hasTextKeys:      true,
+	outOfOrderOption: "--no-check-order",
+	parse:            parseNodePgMigrate,
+	howToRunAlone:    "use a JavaScript migration that calls pgm.noTransaction()",
 }
 
 var (

@@ -1,10 +1,8 @@
 package migrations
 
 import (
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"foreshadow/agent/postgres/ledger"
 	"foreshadow/sql/sqlerr"
@@ -21,76 +19,13 @@ const (
 	edited           // the entry has another checksum
 )
 
-// history holds the entries of a history table.
-type history struct {
-	table    string
-	entries  map[string][]ledger.Entry // by key; only Liquibase has several for one
-	baseline version                   // it and all earlier versions count as applied
-}
-
-// readHistory reads the tool's history table. For files that belong to no tool, it is the only one that exists.
-func (r *reader) readHistory() (*history, error) {
-	tables, err := r.Instance.HistoryTables()
+// skipApplied returns those of the candidates that are pending, and records why the others are not.
+func (r *reader) skipApplied(all, candidates []*migration) (pending []*migration, err error) {
+	h, err := r.findHistory(all)
 	if err != nil {
 		return nil, err
 	}
-	known := slices.Sorted(maps.Keys(ledger.Queries))
-	if r.tool != plain {
-		tables = slices.DeleteFunc(slices.Clone(tables), func(table string) bool { return table != r.tool.history })
-		known = []string{r.tool.history}
-	}
-
-	const hintAfter = "name the last applied migration with --after."
-	if known[0] == "" {
-		return nil, sqlerr.New(sqlerr.ObjectNotInState, "--pending cannot read the history of %s", r.tool.name).
-			WithHint("Instead, " + hintAfter)
-	}
-	if len(tables) != 1 {
-		return nil, sqlerr.New(sqlerr.ObjectNotInState, "--pending needs one history table in the search path of the "+
-			"predictive instance, and found %d for migration tool %s", len(tables), r.tool.name).
-			WithHint("It looked for %s. Name another tool with --tool, or %s", strings.Join(known, ", "), hintAfter)
-	}
-
-	entries, err := r.Instance.History(tables[0])
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", tables[0], err)
-	}
-	h := &history{table: tables[0], entries: map[string][]ledger.Entry{}}
-	for _, e := range entries {
-		if e.Failed {
-			return nil, sqlerr.New(sqlerr.ObjectNotInState, "%s records migration %s as unfinished", h.table, e.Key).
-				WithHint("The tool runs no migration until that is repaired. If a deployment is running, wait for it.")
-		}
-		if e.Earlier {
-			h.baseline = parseVersion(e.Key)
-		}
-		if r.tool == liquibase {
-			e.Key = changesetKey(e.Name, e.Key)
-		} else if !r.tool.hasTextKeys && leadingVersion.FindString(e.Key) == e.Key {
-			e.Key = parseVersion(e.Key).String()
-		}
-		h.entries[e.Key] = append(h.entries[e.Key], e)
-	}
-	return h, nil
-}
-
-// find returns the entry of a migration.
-func (h *history) find(m *migration) (ledger.Entry, bool) {
-	if m.changeset != nil {
-		return h.findChangeset(m)
-	}
-	for _, key := range append([]string{m.key}, m.aliases...) {
-		if entries := h.entries[key]; len(entries) > 0 {
-			return entries[0], true
-		}
-	}
-	return ledger.Entry{}, false
-}
-
-// skipApplied returns those of the candidates that are pending, and records why the others are not.
-func (r *reader) skipApplied(all, candidates []*migration) (pending []*migration, err error) {
-	h, err := r.readHistory()
-	if err != nil {
+	if err := h.checkFinished(); err != nil {
 		return nil, err
 	}
 
@@ -102,8 +37,12 @@ func (r *reader) skipApplied(all, candidates []*migration) (pending []*migration
 			pending = append(pending, m)
 			continue
 		}
+		if m.isIgnored { // the entry is that of another file
+			r.skip(m.name, "ignored by "+r.tool.name)
+			continue
+		}
 		if !found || e.Earlier {
-			r.skip(m.name, "not later than version "+h.baseline.String()+" in "+h.table)
+			r.skip(m.name, "not later than version "+h.baseline.String()+" in "+h.table.String())
 			isAssumed = isAssumed || r.tool == golangMigrate || r.tool == plain
 			continue
 		}
@@ -116,12 +55,12 @@ func (r *reader) skipApplied(all, candidates []*migration) (pending []*migration
 			pending = append(pending, m)
 			continue
 		}
-		r.skip(m.name, "recorded in "+h.table)
+		r.skip(m.name, "recorded in "+h.table.String())
 		isUnverified = isUnverified || result == unverified
 		applied = append(applied, &migration{file: m.file, key: e.Name + "::" + e.Key})
 	}
 
-	if err := checkUniqueKeys(applied); err != nil {
+	if err := checkUniqueKeys(applied); err != nil && r.tool != drizzle {
 		return nil, err
 	}
 	if isAssumed {
@@ -133,27 +72,49 @@ func (r *reader) skipApplied(all, candidates []*migration) (pending []*migration
 			"or a version that another branch has taken")
 	}
 	r.remarkOnUnknownEntries(h, all)
+
+	if r.hasJournal {
+		return r.selectFromJournal(h, all, pending)
+	}
 	return pending, r.checkOrder(h, pending)
 }
 
-// verify compares an applied migration with its entry, and refuses one that differs, because it would never run.
-func (r *reader) verify(m *migration, table string, e ledger.Entry) (state, error) {
-	if r.tool.verify == nil || m.refusal != nil {
+// checkFinished refuses a history with a migration that was begun but not finished.
+func (h *history) checkFinished() error {
+	for _, key := range slices.Sorted(maps.Keys(h.entries)) {
+		if slices.ContainsFunc(h.entries[key], func(e ledger.Entry) bool { return e.Failed }) {
+			return sqlerr.New(sqlerr.ObjectNotInState, "%s records migration %s as unfinished", h.table, key).
+				WithHint("The tool runs no migration until that is repaired. If a deployment is running, wait for it.")
+		}
+	}
+	return nil
+}
+
+func (r *reader) compareWithEntry(m *migration, e ledger.Entry) (state, error) {
+	if r.tool.verify == nil || m.isProgram() {
 		return unverified, nil
 	}
 	if _, err := m.read(); err != nil {
 		return 0, err
 	}
-	result, err := r.tool.verify(r, m, e)
-	if err != nil {
-		return 0, err
-	}
+	return r.tool.verify(r, m, e)
+}
 
-	switch result {
-	case renamed:
+// verify compares an applied migration with its entry. It refuses one that differs if the tool stops there too.
+func (r *reader) verify(m *migration, table ledger.Table, e ledger.Entry) (state, error) {
+	result, err := r.compareWithEntry(m, e)
+	switch {
+	case err != nil:
+		return 0, err
+	case result == renamed && r.ignoresChanges:
+		r.assume("%s was only renamed: %s records its version as %q, so %s will never run it", m.name, table, e.Name, r.tool.name)
+	case result == edited && r.ignoresChanges:
+		r.assume("the edit of %s need not reach production: %s records another checksum, and %s will not run it again",
+			m.name, table, r.tool.name)
+	case result == renamed:
 		return 0, sqlerr.New(sqlerr.ObjectNotInState, "%s: %s records version %s as %q", m.path, table, e.Key, e.Name).
 			WithHint("Another migration has taken this version. Update the branch, and renumber the file.")
-	case edited:
+	case result == edited:
 		return 0, sqlerr.New(sqlerr.ObjectNotInState, "%s: %s records migration %s with another checksum", m.path, table, e.Key).
 			WithHint("Restore the file, and put the change into a new migration. To skip the file, give --after %s.", m.name)
 	}
@@ -178,19 +139,28 @@ func (r *reader) remarkOnUnknownEntries(h *history, all []*migration) {
 	}
 }
 
-// checkOrder refuses a pending migration that precedes an applied one, if the tool does.
+// checkOrder reports a pending migration that precedes an applied one, if the tool needs an option for that. A
+// deployment may give that option on its command line, so only the tool's own settings can rule it out.
 func (r *reader) checkOrder(h *history, pending []*migration) error {
-	if !r.tool.requireOrder || r.OutOfOrder || len(pending) == 0 || pending[0].version == nil || pending[0].refusal != nil {
+	i := slices.IndexFunc(pending, func(m *migration) bool { return m.version != nil && !m.isIgnored })
+	if r.tool.outOfOrderOption == "" || r.OutOfOrder || i < 0 {
 		return nil
 	}
 
+	first := pending[i]
 	for _, key := range slices.Sorted(maps.Keys(h.entries)) {
 		applied := &migration{file: &file{relative: key}, key: key, version: parseVersion(key)}
-		if applied.version != nil && r.tool.compare(applied, pending[0]) > 0 {
+		if applied.version == nil || r.tool.compare(applied, first) <= 0 {
+			continue
+		}
+		if r.forbidsOutOfOrder {
 			return sqlerr.New(sqlerr.ObjectNotInState, "%s: %s refuses this migration, because the later %s is applied",
-				pending[0].path, r.tool.name, key).
+				first.path, r.tool.name, key).
 				WithHint("Renumber the file. If your deployments allow that order, give --out-of-order.")
 		}
+		r.assume("deployments use %s; otherwise %s refuses %s, because the later %s is applied (renumber the file, or "+
+			"confirm with --out-of-order)", r.tool.outOfOrderOption, r.tool.name, first.name, key)
+		break
 	}
 	return nil
 }

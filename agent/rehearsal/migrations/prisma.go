@@ -12,18 +12,24 @@ import (
 	"foreshadow/sql/lexer"
 )
 
+var prismaThatSplits = release{"7.4", "Prisma 7.4 or later"}
+
 var prisma = &tool{
 	name: "prisma",
-	rule: "before version 7.4, it sends each file as one query, which holds its locks until the end of the file",
+	rule: "from version 7.4, it commits each statement if it can parse the file; otherwise it sends the file as one query, " +
+		"which holds its locks until the end",
+	releases: []release{prismaThatSplits, {"", "Prisma before 7.4"}},
 	marks: func(f *file) bool {
 		m := identifyPrisma(f)
 		return m != nil && prismaDirectory.MatchString(m.key)
 	},
+	evidence: typicalNames,
 	layout:   nested,
 	identify: identifyPrisma,
-	compare:  byKey,
+	compare:  func(a, b *migration) int { return compareNaturally(a.key, b.key) },
 	open: func(r *reader) error {
 		r.isOrderUncertain = true // its versions differ in how they sort
+		r.ignoresChanges = true   // prisma migrate deploy only warns
 		return nil
 	},
 	history:       "_prisma_migrations",
@@ -44,22 +50,54 @@ func identifyPrisma(f *file) *migration {
 	return &migration{key: name, version: parseVersion(name)}
 }
 
-// verifyPrisma accepts either kind of line ends, as Prisma does. Its early versions stored a shorter checksum.
+// verifyPrisma does not compare the shorter checksum of Prisma's early versions.
 func verifyPrisma(_ *reader, m *migration, e ledger.Entry) (state, error) {
 	if len(e.Checksum) != 2*sha256.Size {
 		return unverified, nil
 	}
-	checksum := func(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) }
-	unix := strings.ReplaceAll(m.content, "\r\n", "\n")
-	return compareChecksum(e, checksum(m.content), checksum(unix), checksum(strings.ReplaceAll(unix, "\n", "\r\n"))), nil
+	return compareChecksum(e, sha256Checksums(m.content)...), nil
 }
 
-func parsePrisma(r *reader, m *migration, text string) ([]unit, error) {
-	pieces := splitQuery(text)
-	i := slices.IndexFunc(pieces, func(p piece) bool { return lexer.RunsAlone(p.statement) })
-	if i >= 0 && countStatements(pieces) > 1 && r.Transactions == AsTool {
-		return nil, refuse(m.at(text, pieces[i].offset), "whether this statement can run beside others depends on Prisma's version",
-			"Put it into a separate migration. "+hintCommand)
+// sha256Checksums returns the checksums of a text with either kind of line ends.
+func sha256Checksums(text string) (checksums []string) {
+	unix := strings.ReplaceAll(text, "\r\n", "\n")
+	for _, form := range []string{text, unix, strings.ReplaceAll(unix, "\n", "\r\n")} {
+		checksums = append(checksums, fmt.Sprintf("%x", sha256.Sum256([]byte(form))))
 	}
-	return []unit{{queries: []string{text}}}, nil
+	return checksums
+}
+
+// Prisma splits a file with the library sqlparser, which knows only a part of PostgreSQL's grammar. These patterns
+// describe the outlines of statements, as observed with its versions 0.61 and 0.64.
+var (
+	// prismaRejects matches statements that neither version parses.
+	prismaRejects = regexp.MustCompile(`^(do|reindex|cluster|set constraints|alter sequence|drop index concurrently|` +
+		`alter index if|create statistics) `)
+	// prismaAccepts matches the kinds that both parse, unless they have a clause of prismaMayReject.
+	prismaAccepts = regexp.MustCompile(`^(select|insert|update|delete|with|truncate|begin|commit|set|reset|grant|` +
+		`alter (table|type|index)|comment on (table|column)|` +
+		`(create|drop)( or replace| unique)? (table|index|view|type|schema|extension|sequence|function|trigger|policy)) `)
+	prismaMayReject = regexp.MustCompile(` ((unique|key) using index|exclude|set (schema|statistics|storage|tablespace)|` +
+		`(attach|detach) partition|\( like|no inherit|atomic) `)
+)
+
+func parsePrisma(r *reader, m *migration, text string) ([]unit, error) {
+	u := unit{queries: []string{text}}
+	pieces := slices.DeleteFunc(splitQuery(text), piece.isEmpty)
+	if r.reading.release != prismaThatSplits || len(pieces) < 2 {
+		return []unit{u}, nil
+	}
+
+	isCertain := true
+	for _, p := range pieces {
+		outline := lexer.Outline(p.statement)
+		if prismaRejects.MatchString(outline) {
+			r.remark("%s: Prisma cannot parse this statement, so it sends the file as one query", m.at(text, p.offset))
+			return []unit{u}, nil
+		}
+		isCertain = isCertain && prismaAccepts.MatchString(outline) && !prismaMayReject.MatchString(outline)
+	}
+
+	u.byStatement = isCertain || !r.inDoubt("Prisma can parse "+m.name, "Prisma cannot parse "+m.name+", and sends it as one query")
+	return []unit{u}, nil
 }

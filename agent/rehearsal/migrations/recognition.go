@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"foreshadow/agent/postgres/ledger"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -14,14 +15,12 @@ import (
 func (r *reader) chooseTool() (err error) {
 	origin := "as --tool says"
 	if r.Tool == "" {
-		if r.tool, origin, err = r.recognizeTool(); err != nil {
-			return err
-		}
-	} else if i := slices.IndexFunc(tools, func(t *tool) bool { return strings.EqualFold(t.name, r.Tool) }); i >= 0 {
-		r.tool = tools[i]
+		origin, err = r.recognizeTool()
 	} else {
-		return sqlerr.New(sqlerr.InvalidParameterValue, "unknown migration tool %q", r.Tool).
-			WithHint("Give one of %s.", strings.Join(Tools(), ", "))
+		err = r.parseToolOption()
+	}
+	if err != nil {
+		return err
 	}
 
 	r.plan.tool = r.tool
@@ -34,6 +33,8 @@ func (r *reader) chooseTool() (err error) {
 		r.remark("migration tool: %s (%s); %s", r.tool.name, origin, rule)
 	}
 
+	r.historyName = r.tool.history
+	r.historySchema = r.tool.historySchema
 	r.root = r.Path
 	if first := cmp.Or(r.topmost(r.tool.marks), r.topmost(r.tool.runs)); first != nil && r.tool.layout != recursive {
 		r.root = r.tool.home(first)
@@ -44,10 +45,30 @@ func (r *reader) chooseTool() (err error) {
 	return nil
 }
 
+// parseToolOption sets the tool and its version from Options.Tool.
+func (r *reader) parseToolOption() error {
+	name, written, hasVersion := strings.Cut(r.Tool, "@")
+	i := slices.IndexFunc(tools, func(t *tool) bool { return strings.EqualFold(t.name, name) })
+	if i < 0 {
+		return sqlerr.New(sqlerr.InvalidParameterValue, "unknown migration tool %q", name).
+			WithHint("Give one of %s.", strings.Join(Tools(), ", "))
+	}
+	r.tool = tools[i]
+
+	if versions, ok := parseVersionRange(written); ok {
+		r.toolVersion = &versions
+	} else if hasVersion {
+		return sqlerr.New(sqlerr.InvalidParameterValue, "invalid version %q of migration tool %s", written, name).
+			WithHint("Give its numbers, as in --tool prisma@7.4.")
+	}
+	return nil
+}
+
 // recognizeTool chooses a tool by the files. If several fit, the history table on the instance decides.
-func (r *reader) recognizeTool() (chosen *tool, origin string, err error) {
-	if err := r.checkToolIsSupported(); err != nil {
-		return nil, "", err
+func (r *reader) recognizeTool() (origin string, err error) {
+	if f := r.topmost(func(f *file) bool { return f.base() == "sqitch.plan" }); f != nil {
+		return "", refuse(f.path, "the directory belongs to Sqitch, whose plan --migration does not follow",
+			"Give the new script of the directory deploy to --migration. "+hintCommand)
 	}
 
 	marked := map[*tool]*file{}
@@ -60,30 +81,39 @@ func (r *reader) recognizeTool() (chosen *tool, origin string, err error) {
 	depth := func(t *tool) int { return strings.Count(t.home(marked[t]), string(filepath.Separator)) }
 	slices.SortStableFunc(candidates, func(a, b *tool) int { return cmp.Compare(depth(a), depth(b)) })
 
-	chosen, origin = plain, "none was recognized; --tool names one"
+	r.tool, origin = plain, "none was recognized; --tool names one"
 	if len(candidates) > 0 {
-		chosen, origin = candidates[0], "recognized by "+marked[candidates[0]].relative
+		r.tool, origin = candidates[0], "recognized by "+marked[candidates[0]].relative
 	}
 	for _, t := range tools {
 		fits := t.isAnonymous && r.topmost(t.runs) != nil
-		if fits && chosen.isAmbiguous && marked[t] == nil {
+		if fits && r.tool.isAmbiguous && marked[t] == nil {
 			candidates = append(candidates, t)
 		}
 	}
-	if len(candidates) == 0 || len(candidates) == 1 && chosen != plain {
-		return chosen, origin, nil
+	if len(candidates) == 0 || len(candidates) == 1 && r.tool != plain && r.tool.evidence == ownMarks {
+		return origin, nil
 	}
 
-	tables, err := r.Instance.HistoryTables()
+	tables, err := r.Instance.Tables(ledger.Formats())
 	if err != nil {
-		return nil, "", err
+		return "", err
 	}
-	for _, t := range candidates {
-		if slices.Contains(tables, t.history) {
-			return t, "recognized by its files and its table " + t.history, nil
-		}
+	confirmed := slices.DeleteFunc(candidates, func(t *tool) bool { return !slices.ContainsFunc(tables, t.owns) })
+	if len(confirmed) > 0 {
+		r.tool, origin = confirmed[0], "recognized by its files and its table "+confirmed[0].history
 	}
-	return chosen, origin, nil
+	r.isGuess = r.tool.evidence != ownMarks && len(confirmed) != 1
+	return origin, nil
+}
+
+// owns reports whether a table shows that the tool migrates the database.
+func (t *tool) owns(table ledger.Table) bool {
+	if t.historySchema != "" {
+		return table.Name == t.history && (table.Schema == t.historySchema || t.evidence == ownMarks)
+	}
+	// In another schema, the table of a tool with common names is more likely that of another service.
+	return table.Name == t.history && (table.InSearchPath || t.evidence == typicalNames)
 }
 
 // topmost returns the first of the matching files that are nearest to Options.Path, or nil.
@@ -104,27 +134,4 @@ func contentMatches(pattern string) func(*file) bool {
 		text, _ := decodeText(f.path, f.content) // the error is reported if the file is selected
 		return line.MatchString(text)
 	}
-}
-
-// unsupportedTools lists other tools, each with a pattern for the path of a file that only they have. Their transactions or
-// their choice of files differ from those of plain files.
-var unsupportedTools = []struct {
-	name string
-	path *regexp.Regexp
-	hint string
-}{
-	{"Drizzle", regexp.MustCompile(`(^|/)meta/_journal\.json$|(^|/)\d+_[^/]*/snapshot\.json$`),
-		"Give --tool plain --single-transaction to run the files in the order of their names. " + hintCommand},
-	{"Sqitch", regexp.MustCompile(`(^|/)sqitch\.plan$`), hintCommand},
-	{"Bun", regexp.MustCompile(`\.tx\.up\.sql$`), hintCommand},
-}
-
-// checkToolIsSupported refuses the directory of a tool whose rules are not implemented.
-func (r *reader) checkToolIsSupported() error {
-	for _, t := range unsupportedTools {
-		if f := r.topmost(func(f *file) bool { return t.path.MatchString(f.relative) }); f != nil {
-			return refuse(f.path, "the directory belongs to "+t.name+", whose rules --migration does not follow", t.hint)
-		}
-	}
-	return nil
 }

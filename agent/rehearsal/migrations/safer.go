@@ -24,7 +24,7 @@ func (p *Plan) Safer(script string) (files []File, advice string) {
 		return nil, ""
 	case p.tool.write == nil:
 		return nil, "Use these statements instead, and commit after each one. " + p.tool.name +
-			" cannot do that with SQL files, so " + p.tool.howToRunAlone + ", or use psql:"
+			" cannot do that by itself, so " + p.tool.howToRunAlone + ", or use psql:"
 	}
 
 	files = p.tool.write(steps, p.newVersions(len(steps)))

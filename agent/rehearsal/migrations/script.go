@@ -27,8 +27,11 @@ type scriptWriter struct {
 // writeScript checks the units, and joins them into the plan's script.
 func (r *reader) writeScript() error {
 	units := r.plan.units
-	for _, u := range units {
-		if err := r.checkUnit(u); err != nil {
+	for i := range units {
+		if err := r.checkUnit(units[i]); err != nil {
+			return err
+		}
+		if err := r.handleDownSection(&units[i]); err != nil {
 			return err
 		}
 	}
@@ -38,7 +41,7 @@ func (r *reader) writeScript() error {
 	}
 
 	w := &scriptWriter{reader: r}
-	isShared := r.Transactions == Single || r.Transactions == AsTool && r.runsAtOnce
+	isShared := r.Transactions == Single || r.Transactions == AsTool && r.reading.sharesCommit
 	for i, u := range units {
 		if r.Transactions == Single && u.forbidsTransaction {
 			return refuse(u.source.path, "it must not run in a transaction", "Test it without --single-transaction.")
@@ -67,14 +70,15 @@ func (r *reader) writeScript() error {
 	r.plan.Script = w.out.String()
 	r.plan.HasTransactions = true
 	if r.tool != plain && countStatements(splitQuery(r.plan.Script)) == 0 { // a plain file may mark an omitted step
-		return refuse(units[len(units)-1].source.path, r.tool.name+" would run no statement of this migration",
-			"Put the statements into its up section, or skip an empty migration with --after.")
+		r.assume("%s is meant to be empty; %s would run no statement of it", units[len(units)-1].source.relative, r.tool.name)
+		r.plan.Script = ""
+		r.plan.AllApplied = true
+		r.plan.IsEmpty = true
 	}
 	return nil
 }
 
-// checkUnit refuses queries that the server would reject although the agent accepts them, and down sections that the
-// tool has not recognized.
+// checkUnit refuses queries that the server would reject although the agent accepts them.
 func (r *reader) checkUnit(u unit) error {
 	for i, query := range u.queries {
 		if offset := invalidOffset(query); offset >= 0 {
@@ -86,9 +90,6 @@ func (r *reader) checkUnit(u unit) error {
 			}
 		}
 
-		if offset := findDownSection(query); offset >= 0 {
-			return refuseDownSection(u.place(i, offset))
-		}
 		for token := range lexer.Tokens(query) {
 			if query[token.From] == '\\' && r.tool != plain {
 				return refuse(u.place(i, token.From), r.tool.name+" cannot run commands of psql or data for COPY",
@@ -125,8 +126,12 @@ func (w *scriptWriter) writeUnit(u unit) error {
 			w.commit()
 		}
 		if w.tool.usesPool && !u.transaction && w.block != noBlock && w.Transactions == AsTool {
-			return refuse(u.place(i, 0), w.tool.name+" may send the rest of this transaction on another connection",
-				"Put the whole transaction between StatementBegin and StatementEnd.")
+			place := u.source.relative
+			if w.inDoubt(w.tool.name+" keeps its connection during the transaction in "+place,
+				w.tool.name+" changes connections after BEGIN in "+place+", which StatementBegin and StatementEnd would prevent") {
+				w.out.WriteString("ROLLBACK;\n")
+				w.block = noBlock
+			}
 		}
 		if u.transaction && w.block == noBlock && w.tool.afterCommit == beginsAgain {
 			w.isNeeded = true
@@ -148,10 +153,11 @@ func (w *scriptWriter) enter(u unit, statement string, isMultiple bool) (problem
 	}
 	w.isNeeded = false
 
+	needsBlock := control == lexer.NeedsBlock || u.isPipeline && strings.HasPrefix(lexer.Outline(statement), "lock ")
 	switch {
 	case control == lexer.Begins:
 		w.block = explicitBlock
-	case control == lexer.NeedsBlock && w.block == implicitBlock:
+	case needsBlock && (w.block == implicitBlock || w.block == noBlock && u.isPipeline):
 		return "this statement needs a transaction that was begun with BEGIN", "Add BEGIN and COMMIT to the migration."
 	case control == lexer.Ends && u.transaction && w.tool.afterCommit == reportsError && w.Transactions == AsTool:
 		return w.tool.name + " fails if a migration ends the tool's transaction",

@@ -13,15 +13,9 @@ import (
 )
 
 var (
-	// toolDownFile matches the names of the down migrations of the supported tools, and downFile the paths of others.
-	toolDownFile = regexp.MustCompile(`(?i)(^|\.)down\.\w+$|^U\d[\d._]*__`)
-	downFile     = regexp.MustCompile(`(?i)(^|[/.])(down|undo|rollback|revert)(\.sql$|s?/)|` +
-		`(^|/)(\d+\.undo\.|(down|undo|rollback|revert)[_-]v?\d)`)
-	// downSuffix matches those that are down migrations only if they have a counterpart, unlike 0005_scale_down.sql.
-	downSuffix = regexp.MustCompile(`(?i)[_-](down|undo|rollback|revert)\.sql$`)
-
 	sqlExtension     = regexp.MustCompile(`(?i)\.(p|pg)?sql$`)
 	programExtension = regexp.MustCompile(`(?i)\.(go|java|kt|scala|rb|py|[cm]?[jt]s|cs|php|exs|rs|sh|bash|ps1|cmd|bat)$`)
+	shellExtension   = regexp.MustCompile(`(?i)\.(sh|bash|ps1|cmd|bat)$`)
 )
 
 const hintLiquibase = "Test the tool itself: foreshadow test --instance NAME -- liquibase update --url='{copy-jdbc-url}'"
@@ -48,34 +42,28 @@ func (r *reader) listMigrations() (all []*migration, err error) {
 		return nil, notSQL(r.Path)
 	}
 
-	downs := findDownFiles(r.files)
-	if r.isSingle { // a file such as undo.sql is tested if the user names it
-		downs[r.files[0]] = toolDownFile.MatchString(r.files[0].base())
-	}
+	downs := newDownFiles(r.files)
 	hasMigration := map[string]bool{} // by directory
 	for _, f := range r.files {
 		hasMigration[f.directory()] = hasMigration[f.directory()] || r.tool.runs(f)
 	}
 
 	for _, f := range r.files {
-		m := r.tool.identify(f)
-		isElsewhere := r.tool.layout != recursive && r.tool.home(f) != r.root
-		if isElsewhere || r.isSingle && m != nil && m.isMisnamed {
-			m = nil
-		}
+		m := r.identify(f)
+		isDown := downs.has(f) && r.skipsDownFile(f, m, downs)
 		isAttachment := r.tool.layout == nested && hasMigration[f.directory()] && !r.tool.runs(f)
-		if m == nil && !downs[f] && !isAttachment {
+		if m == nil && !isDown && !isAttachment {
 			m = r.strayMigration(f)
 		}
 
 		switch {
-		case downs[f] && (m == nil || r.tool == plain):
+		case isDown:
 			r.skip(f.relative, "down migration")
 		case m != nil:
 			m.file = f
 			m.name = f.relative
-			if downs[f] {
-				m.refusal = refuse(f.path, r.tool.name+" would run this down migration", "Move it out of the directory.")
+			if looksLikeDown(f) && !m.isIgnored && !r.isSingle {
+				m.assumption = m.name + " runs forward, although its name suggests a down migration"
 			}
 			all = append(all, m)
 		case r.tool == flyway && callbackEvent(f) != "": // addFlywayCallbacks runs it
@@ -97,36 +85,48 @@ func (r *reader) listMigrations() (all []*migration, err error) {
 	return all, nil
 }
 
-// findDownFiles returns the files whose names mark them as down migrations.
-func findDownFiles(files []*file) map[*file]bool {
-	// A counterpart has the same version, or the same name apart from the direction.
-	pairName := func(f *file) string {
-		stem := strings.TrimSuffix(strings.TrimSuffix(downSuffix.ReplaceAllString(f.base(), ""), ".sql"), "up")
-		return path.Join(path.Dir(f.relative), cmp.Or(leadingVersion.FindString(stem), strings.TrimRight(stem, "_-")))
-	}
-	ups := map[string]bool{}
-	for _, f := range files {
-		if f.isSQL() && !downSuffix.MatchString(f.base()) {
-			ups[pairName(f)] = true
-		}
+// identify returns the migration of a file, or nil if the tool does not run it.
+func (r *reader) identify(f *file) *migration {
+	m := r.tool.identify(f)
+	switch {
+	case m == nil || r.isSingle && m.isMisnamed:
+		return nil
+	case r.tool.layout == recursive || r.tool.home(f) == r.root:
+		return m
+	case r.isInSubdirectory(f) || m.isMisnamed || m.version == nil:
+		return nil
+	case r.Pending && !r.tool.hasTextKeys: // each directory would count from 1
+		m.refusal = refuse(f.path, "its directory may have its own history table", "Give that directory to --migration.")
 	}
 
-	downs := map[*file]bool{}
-	for _, f := range files {
-		isDown := toolDownFile.MatchString(f.base()) || downFile.MatchString(f.relative)
-		downs[f] = isDown || downSuffix.MatchString(f.base()) && ups[pairName(f)]
-	}
-	return downs
+	m.assumption = fmt.Sprintf("a deployment also runs %s, although %s reads one directory at a time", path.Dir(f.relative), r.tool.name)
+	m.directoryKey = r.tool.home(f)
+	return m
 }
 
-// strayMigration examines a file that the tool does not run as an SQL migration. If it looks like a migration, the
-// result stops the test unless it counts as applied. Otherwise, the result is nil.
+func (r *reader) isInSubdirectory(f *file) bool {
+	return r.tool.layout != recursive && strings.HasPrefix(r.tool.home(f), r.root+string(filepath.Separator))
+}
+
+// skipsDownFile reports whether a deployment leaves out a file with the name of a down migration. m is nil if the tool
+// does not take it for a migration.
+func (r *reader) skipsDownFile(f *file, m *migration, downs downFiles) bool {
+	switch {
+	case m == nil || r.tool == plain:
+		return true
+	case r.tool == liquibase: // a changelog decides, but one outside the directory is unlikely to include the file
+		return r.topmost(isChangelog) == nil && !isFormattedSQL(f)
+	}
+	return strings.HasSuffix(f.path, ".down.sql") && downs.hasCounterpart(f)
+}
+
+// strayMigration examines a file that the tool does not run as an SQL migration. The result is nil unless the file
+// looks like a migration.
 func (r *reader) strayMigration(f *file) *migration {
 	if r.isSingle { // the user has chosen it, whatever its name
 		return &migration{key: f.base()}
 	}
-	isInSubdirectory := strings.HasPrefix(r.tool.home(f), r.root+string(filepath.Separator))
-	if r.tool.layout != recursive && isInSubdirectory {
+	if r.isInSubdirectory(f) {
 		return nil
 	}
 
@@ -134,17 +134,27 @@ func (r *reader) strayMigration(f *file) *migration {
 	if r.tool.layout == nested && f.directory() != r.root {
 		name = filepath.Base(f.directory())
 	}
+	isRefinery := r.tool == flyway && flywayUndo.MatchString(name) && r.Tool == ""
+	if isRefinery {
+		name = "V" + name[1:]
+	}
 
-	m := &migration{version: parseVersion(name)}
+	m := &migration{file: f, name: f.relative, version: parseVersion(name)}
 	m.key = cmp.Or(m.version.String(), name)
+	isSQL := sqlExtension.MatchString(f.path)
 	switch {
 	case m.version == nil:
 		return nil
-	case programExtension.MatchString(f.path) && !strings.HasSuffix(f.path, "_test.go"):
+	case f.isBrokenLink && filepath.Ext(f.path) == "" && r.tool.layout != flat:
+		_, m.refusal = f.read() // it may be a directory of migrations
+	case isSQL && r.tool == plain:
+		m.assumption = "a deployment runs " + m.name + ", although its name does not end in .sql"
+	case isSQL && (isRefinery || r.isGuess):
+		m.assumption = fmt.Sprintf("a deployment runs %s, which %s would not; if that is the tool, give --tool %[2]s", m.name, r.tool.name)
+	case isSQL || shellExtension.MatchString(f.path) && (r.tool != flyway || !strings.Contains(name, "__")):
+		r.ignore(m, "of its name")
+	case m.isProgram() && !strings.HasSuffix(f.path, "_test.go"):
 		m.refusal = notSQL(f.path)
-	case sqlExtension.MatchString(f.path):
-		m.refusal = refuse(f.path, r.tool.name+" would not run this file with the other migrations",
-			"Rename or move it, give its directory to --migration, or name another tool with --tool.")
 	default:
 		return nil
 	}
@@ -156,6 +166,16 @@ func (r *reader) strayMigration(f *file) *migration {
 	return m
 }
 
+// ignore marks a file that looks like a migration, but that the tool does not run. The reason follows "because".
+func (r *reader) ignore(m *migration, reason string) {
+	m.isIgnored = true
+	m.assumption = fmt.Sprintf("%s is not meant to be deployed; %s ignores it because %s, and it was not tested",
+		m.name, r.tool.name, reason)
+	if r.tool == plain {
+		m.assumption = m.name + " is not meant to be deployed; only SQL files were tested"
+	}
+}
+
 // selectMigrations returns the migrations that a deployment would run.
 func (r *reader) selectMigrations(all []*migration) (selected []*migration, err error) {
 	if selected, err = r.skipThroughAfter(all); err != nil {
@@ -164,18 +184,33 @@ func (r *reader) selectMigrations(all []*migration) (selected []*migration, err 
 	if len(selected) == 0 && !r.Pending {
 		return nil, fmt.Errorf("%s has no migration to test", r.Path)
 	}
-	if r.tool != plain {
+	if r.tool != plain && r.tool != drizzle {
 		if err := checkUniqueKeys(selected); err != nil {
 			return nil, err
 		}
 	}
-
 	if r.Pending {
 		if selected, err = r.skipApplied(all, selected); err != nil {
 			return nil, err
 		}
 	}
-	return selected, r.checkOrderIsCertain(selected)
+
+	var running []*migration
+	for _, m := range selected {
+		if m.refusal != nil {
+			return nil, m.refusal
+		}
+		if m.assumption != "" {
+			r.assume("%s", m.assumption)
+		}
+		if m.isIgnored {
+			r.skip(m.name, "ignored by "+r.tool.name)
+		} else {
+			running = append(running, m)
+		}
+	}
+	r.stateAssumedOrder(running)
+	return running, nil
 }
 
 // skipThroughAfter skips the migrations up to and including Options.After, which names a file, a directory (Diesel,
@@ -187,7 +222,7 @@ func (r *reader) skipThroughAfter(all []*migration) ([]*migration, error) {
 
 	cleaned := filepath.ToSlash(filepath.Clean(r.After))
 	for i, m := range slices.Backward(all) {
-		names := []string{m.name, m.relative, m.base(), path.Dir(m.relative)}
+		names := []string{m.name, m.relative, m.base(), strings.TrimSuffix(m.base(), ".sql"), path.Dir(m.relative)}
 		if m.changeset != nil {
 			names = append(names, m.changeset.id)
 		}
@@ -206,28 +241,32 @@ func (r *reader) skipThroughAfter(all []*migration) ([]*migration, error) {
 func checkUniqueKeys(migrations []*migration) error {
 	seen := map[string]*migration{}
 	for _, m := range migrations {
-		if first := seen[m.key]; first != nil {
+		if m.isIgnored {
+			continue
+		}
+		key := m.directoryKey + m.key
+		if first := seen[key]; first != nil {
 			if refusal := cmp.Or(m.refusal, first.refusal); refusal != nil {
 				return refusal
 			}
 			return sqlerr.New(sqlerr.InvalidParameterValue, "%s and %s have the same version", first.path, m.path).
 				WithHint("Renumber the new migration. If both are applied, skip them with --after.")
 		}
-		seen[m.key] = m
+		seen[key] = m
 	}
 	return nil
 }
 
-// checkOrderIsCertain refuses migrations whose order depends on something unknown: Prisma's version, or a changelog of
+// stateAssumedOrder reports migrations whose order depends on something unknown: Prisma's version, or a changelog of
 // Liquibase outside the directory.
-func (r *reader) checkOrderIsCertain(selected []*migration) error {
+func (r *reader) stateAssumedOrder(selected []*migration) {
 	for i := 1; i < len(selected) && r.isOrderUncertain; i++ {
-		if first, second := selected[i-1], selected[i]; compareNaturally(first.relative, second.relative) > 0 {
-			return refuse(second.path, "it is not known whether "+r.tool.name+" runs this before or after "+first.relative,
-				"Give the numbers in their names the same length. "+hintCommand)
+		if first, second := selected[i-1], selected[i]; first.relative > second.relative {
+			r.assume("%s runs %s before %s, although it may sort by characters; numbers of the same length settle that",
+				r.tool.name, first.relative, second.relative)
+			return
 		}
 	}
-	return nil
 }
 
 // lastVersion returns the version of the last versioned migration as it is written, or 0.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/BurntSushi/toml"
 	"github.com/magiconair/properties"
+	"go.yaml.in/yaml/v3"
 
 	"foreshadow/cluster/textfile"
 )
@@ -25,21 +26,21 @@ func (r *reader) settingsDirectories() []string {
 }
 
 // readSettings merges those of the named files that exist in the directories.
-func readSettings(directories []string, names ...string) (map[string]string, error) {
+func (r *reader) readSettings(directories []string, names ...string) map[string]string {
 	merged := map[string]string{}
 	for _, directory := range directories {
 		for _, name := range names {
 			settings, err := readSettingsFile(filepath.Join(directory, name))
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return nil, err
+				r.assume("%s does not affect these migrations; it could not be read", name)
 			}
 			maps.Copy(merged, settings)
 		}
 	}
-	return merged, nil
+	return merged
 }
 
-// readSettingsFile reads a file in TOML or in the format of Java's properties. Keys are lowercased, and those of nested
+// readSettingsFile reads a file in TOML, YAML or the format of Java's properties. Keys are lowercased, and those of nested
 // tables are joined with dots.
 func readSettingsFile(name string) (map[string]string, error) {
 	text, err := textfile.Read(name)
@@ -48,9 +49,12 @@ func readSettingsFile(name string) (map[string]string, error) {
 	}
 
 	values := map[string]any{}
-	if filepath.Ext(name) == ".toml" {
+	switch filepath.Ext(name) {
+	case ".toml":
 		err = toml.Unmarshal(text, &values)
-	} else {
+	case ".yaml", ".yml":
+		err = yaml.Unmarshal(text, &values) // later documents apply only to some profiles
+	default:
 		err = unmarshalProperties(text, values)
 	}
 	if err != nil { // its text can quote a password
@@ -81,6 +85,7 @@ func flatten(settings map[string]string, prefix string, table map[string]any) {
 		switch value := value.(type) {
 		case map[string]any:
 			flatten(settings, key+".", value)
+		case nil:
 		case []any:
 			var elements []string
 			for _, element := range value {

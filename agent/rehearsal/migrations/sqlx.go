@@ -44,9 +44,9 @@ func identifySqlx(f *file) *migration {
 	return &migration{key: v.String(), version: v, description: strings.ReplaceAll(match[2], "_", " ")}
 }
 
-func openSqlx(r *reader) (err error) {
-	r.settings, err = readSettings(r.settingsDirectories(), "sqlx.toml")
-	return err
+func openSqlx(r *reader) error {
+	r.settings = r.readSettings(r.settingsDirectories(), "sqlx.toml")
+	return nil
 }
 
 func verifySqlx(r *reader, m *migration, e ledger.Entry) (state, error) {

@@ -16,6 +16,15 @@ const (
 	recursive               // all files below a directory
 )
 
+// evidence says how much a tool's marks prove.
+type evidence int
+
+const (
+	ownMarks     evidence = iota // comments or files that only this tool has
+	typicalNames                 // names that few others use
+	commonNames                  // names that many scripts and tools use
+)
+
 // afterCommit says how a tool continues if a migration ends the transaction that the tool has begun.
 type afterCommit int
 
@@ -30,9 +39,13 @@ type tool struct {
 	name string
 	rule string // how the tool runs migrations, as a clause for the report
 
+	// releases lists the ranges of versions whose rules differ, the newest first. The tool's npm package has its name.
+	releases []release
+
 	// marks reports whether a file shows that the directory belongs to the tool. isAmbiguous is set if other tools
 	// use such files too. isAnonymous is set if the tool's files may have no mark, so that only its history table tells.
 	marks       func(f *file) bool
+	evidence    evidence
 	isAmbiguous bool
 	isAnonymous bool
 
@@ -42,9 +55,10 @@ type tool struct {
 	open     func(r *reader) error                                   // reads the tool's settings; may be nil
 	arrange  func(r *reader, all []*migration) ([]*migration, error) // changes the sorted list; may be nil
 
-	history      string // the table, a key of ledger.Queries; empty if it cannot be read
-	hasTextKeys  bool   // the table's keys are compared as text, so 01 differs from 1
-	requireOrder bool   // the tool refuses a pending migration that precedes an applied one
+	history          string // the table, one of ledger.Formats; empty if it cannot be read
+	historySchema    string // empty if the table is in the first schema of the tool's search path
+	hasTextKeys      bool   // the table's keys are compared as text, so 01 differs from 1
+	outOfOrderOption string // without it, the tool refuses a pending migration that precedes an applied one
 	// verify compares a migration with its entry in the history table. It is nil if that has neither a description nor
 	// a checksum.
 	verify func(r *reader, m *migration, e ledger.Entry) (state, error)
@@ -63,8 +77,8 @@ type tool struct {
 }
 
 // tools lists the tools in the order in which they are preferred if several recognize a directory.
-var tools = []*tool{liquibase, goose, dbmate, sqlMigrate, flyway, prisma, diesel, sqlx, golangMigrate, atlas,
-	nodePgMigrate, plain}
+var tools = []*tool{liquibase, goose, dbmate, sqlMigrate, flyway, drizzle, prisma, diesel, bun, sqlx, golangMigrate,
+	atlas, nodePgMigrate, supabase, plain}
 
 // Tools returns the names that Options.Tool accepts.
 func Tools() (names []string) {
@@ -77,7 +91,8 @@ func Tools() (names []string) {
 
 // home returns the directory that the tool must read in order to find a migration.
 func (t *tool) home(f *file) string {
-	if t.layout == nested {
+	hasOwnDirectory := t.layout == nested || t.layout == recursive && f.base() == "migration.sql"
+	if hasOwnDirectory {
 		return filepath.Dir(f.directory())
 	}
 	return f.directory()
