@@ -25,14 +25,14 @@ type testCommand struct {
 	ConnectionFlags
 	Migration         string            `help:"File or directory of the migrations to test." xor:"change" placeholder:"DIR|FILE" type:"path"`
 	Queries           string            `help:"SQL file with the statements of the new version, as from foreshadow record. Those that production does not run yet are judged." placeholder:"FILE" type:"path"`
-	Tool              string            `help:"Migration tool whose rules apply to the files, such as dbmate or flyway, or plain. By default, it is recognized." placeholder:"NAME"`
+	Tool              string            `help:"Migration tool whose rules apply to the files, such as flyway, prisma@7.4 or plain. By default, it is recognized." placeholder:"NAME[@VERSION]"`
 	Upgrade           int               `help:"Major version of PostgreSQL to test an upgrade to." xor:"change" placeholder:"VERSION"`
 	Set               map[string]string `help:"Setting to test; may be repeated." xor:"change" placeholder:"NAME=VALUE" mapsep:"none"`
 	Fix               string            `help:"Object of a finding whose fix to test. Needs the full build." xor:"change" placeholder:"OBJECT"`
 	Instance          string            `help:"Predictive instance to test on. The test runs on a copy of it." required:"" placeholder:"NAME"`
 	After             string            `help:"Last migration applied on the instance. It and all earlier ones are skipped." placeholder:"NAME"`
 	Pending           bool              `help:"Skip the migrations listed in the migration tool's ledger on the instance."`
-	OutOfOrder        bool              `help:"With --pending, accept a migration that precedes an applied one, as goose -allow-missing does."`
+	OutOfOrder        bool              `help:"With --pending, confirm that deployments run a migration that precedes an applied one, as goose -allow-missing does."`
 	Wait              time.Duration     `help:"How long to wait for an instance that is being built, or updated after a deployment." placeholder:"DURATION"`
 	SingleTransaction bool              `help:"Run all files in one transaction, as Alembic, Knex and Flyway's group mode do."`
 	AllowLoss         []string          `help:"Tables or columns whose data the migration may destroy; may be repeated." placeholder:"NAMES" sep:"none"`

@@ -2,8 +2,8 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"maps"
-	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -30,18 +30,43 @@ func (c testCommand) testMigrations(ctx context.Context, t terminal.Streams) (*t
 		return nil, err
 	}
 
-	r := &testreport.Report{Instance: c.Instance, Verdict: testreport.Pass, Reason: "the instance has all migrations already",
-		Steps: []testreport.Step{}, Statements: []testreport.Statement{}}
-	if plan.AllApplied && c.Queries != "" {
-		plan.Script = ""
+	if len(plan.Alternatives) > 0 && (!t.AreMerged() || c.AnnotationsFile != "") {
+		fmt.Fprintf(t.Err, "foreshadow: %s can run these files in %d ways, and each is tested\n", plan.Tool, 1+len(plan.Alternatives))
 	}
-	if !plan.AllApplied || c.Queries != "" {
-		if r, err = c.testPlan(ctx, t, plan); err != nil {
+	return testEachReading(plan, func(p *migrations.Plan) (*testreport.Report, error) { return c.testPlan(ctx, t, p) })
+}
+
+// testEachReading tests a plan and its alternatives, and returns the report with the worst verdict.
+func testEachReading(plan *migrations.Plan, test func(*migrations.Plan) (*testreport.Report, error)) (*testreport.Report, error) {
+	var worst *testreport.Report
+	var worstPlan *migrations.Plan
+	var passed []string
+	for _, p := range append([]*migrations.Plan{plan}, plan.Alternatives...) {
+		r, err := test(p)
+		if err != nil {
 			return nil, err
 		}
+		if r.Verdict == testreport.Pass {
+			passed = append(passed, p.Reading)
+		}
+		if worst == nil || r.Verdict == testreport.Fail || worst.Verdict == testreport.Pass && r.Verdict != testreport.Pass {
+			worst, worstPlan = r, p
+		}
+		if r.Verdict == testreport.Fail {
+			break
+		}
 	}
-	r.AddPlan(plan)
-	return r, nil
+
+	if len(plan.Alternatives) > 0 {
+		if worst.Verdict != testreport.Pass {
+			worstPlan.Assumptions = append(worstPlan.Assumptions, worstPlan.Reading)
+		}
+		for _, reading := range passed {
+			worstPlan.Remarks = append(worstPlan.Remarks, "the migration passes if "+reading)
+		}
+	}
+	worst.AddPlan(worstPlan)
+	return worst, nil
 }
 
 // transactions returns the transactions that the flags ask for.
@@ -68,6 +93,14 @@ func (c testCommand) transactions() (migrations.Transactions, error) {
 }
 
 func (c testCommand) testPlan(ctx context.Context, t terminal.Streams, plan *migrations.Plan) (*testreport.Report, error) {
+	if plan.AllApplied && c.Queries == "" {
+		reason := "the instance has all migrations already"
+		if plan.IsEmpty {
+			reason = "the migrations have no statement to run"
+		}
+		return &testreport.Report{Instance: c.Instance, Verdict: testreport.Pass, Reason: reason,
+			Steps: []testreport.Step{}, Statements: []testreport.Statement{}}, nil
+	}
 	if !plan.AllApplied {
 		if err := c.checkSyntax(ctx, plan); err != nil {
 			return nil, err
@@ -99,10 +132,10 @@ type instanceHistory struct {
 	command testCommand
 }
 
-func (h instanceHistory) HistoryTables() (tables []string, err error) {
-	err = h.withConnection(func(conn *pgx.Conn) error {
-		return conn.QueryRow(h.ctx, `SELECT array_agg(name) FROM unnest($1::text[]) name WHERE to_regclass(name) IS NOT NULL`,
-			slices.Sorted(maps.Keys(ledger.Queries))).Scan(&tables)
+func (h instanceHistory) Tables(names []string) (tables []ledger.Table, err error) {
+	err = h.withConnection(func(conn *pgx.Conn) (err error) {
+		tables, err = catalog.Rows[ledger.Table](h.ctx, conn, ledger.TablesSQL, names)
+		return err
 	})
 	if err != nil && !h.command.Pending {
 		// A test needs no right to connect to the instance. The files decide, and the report names the tool.
@@ -111,9 +144,9 @@ func (h instanceHistory) HistoryTables() (tables []string, err error) {
 	return tables, err
 }
 
-func (h instanceHistory) History(table string) (entries []ledger.Entry, err error) {
+func (h instanceHistory) History(format string, table ledger.Table) (entries []ledger.Entry, err error) {
 	err = h.withConnection(func(conn *pgx.Conn) (err error) {
-		entries, err = catalog.Rows[ledger.Entry](h.ctx, conn, ledger.Queries[table])
+		entries, err = catalog.Rows[ledger.Entry](h.ctx, conn, ledger.EntriesSQL(format, table))
 		return err
 	})
 	return entries, err

@@ -103,3 +103,51 @@ func TestSyntaxErrorIsAnnotatedAtItsLine(t *testing.T) {
 		t.Errorf("annotations = %q, want one error at line 3 of 1_a.sql", got)
 	}
 }
+
+func TestMigrationPassesOnlyIfEachReadingPasses(t *testing.T) {
+	t.Parallel()
+	for verdicts, want := range map[string]string{
+		"pass pass":    "pass",
+		"pass fail":    "fail if second",
+		"fail pass":    "fail if first",
+		"unknown pass": "unknown if first",
+		"pass unknown": "unknown if second",
+		"unknown fail": "fail if second",
+	} {
+		plan := &migrations.Plan{Reading: "first", Alternatives: []*migrations.Plan{{Reading: "second"}}}
+		remaining := strings.Fields(verdicts)
+		r, err := testEachReading(plan, func(*migrations.Plan) (*testreport.Report, error) {
+			verdict := remaining[0]
+			remaining = remaining[1:]
+			return &testreport.Report{Verdict: verdict}, nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(append([]string{r.Verdict}, r.Assumptions...), " if "); got != want {
+			t.Errorf("%s: result = %q, want %q", verdicts, got, want)
+		}
+	}
+}
+
+func TestAssumptionsStandBelowTheVerdict(t *testing.T) {
+	t.Parallel()
+	r := testreport.Report{Verdict: testreport.Pass, Reason: "no harm"}
+	r.AddPlan(readPlan(t, testCommand{Tool: "plain"}, map[string]string{"1_prices_revert.sql": "DROP TABLE a"}))
+
+	for format, want := range map[string]string{
+		"text":     "pass: no harm\n  Assumed: 1_prices_revert.sql runs forward",
+		"markdown": "no harm\n\n- **Assumed:** ",
+		"html":     "Assumed: 1_prices_revert.sql runs forward",
+		"junit":    "Assumed: 1_prices_revert.sql runs forward",
+		"json":     `"assumptions": [`,
+	} {
+		var out strings.Builder
+		if err := printReport(&r, &out, format); err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("%s: %q is missing in\n%s", format, want, &out)
+		}
+	}
+}

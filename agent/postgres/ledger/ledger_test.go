@@ -24,6 +24,10 @@ func TestEachToolsLedgerYieldsItsEntries(t *testing.T) {
 		{"goose_db_version", "id int, version_id bigint, is_applied bool", "(0, 0, true), (1, 1, true), (2, 2, true), (3, 2, false)",
 			"[[1 f   f]]"},
 		{"gorp_migrations", "id text", "('1_a.sql')", "[[1_a.sql f   f]]"},
+		{"schema_migrations", "version text, statements text[], name text", "('20260101', '{}', 'a')", "[[20260101 f a  f]]"},
+		{"refinery_schema_history", "version int", "(3)", "[[3 f   f]]"},
+		{"__drizzle_migrations", "hash text, created_at bigint", "('ab', 1700000000000)", "[[1700000000000 f  ab f]]"},
+		{"__drizzle_migrations", "hash text, created_at bigint, name text", "('ab', NULL, '1_a')", "[[ f 1_a ab f]]"},
 		{"pgmigrations", "name text", "('1_a')", "[[1_a f   f]]"},
 		{"_sqlx_migrations", "version bigint, description text, checksum bytea, success bool",
 			`(1, 'a', '\x0aff', true), (2, 'b', NULL, false)`, "[[1 f a 0aff f] [2 f b  t]]"},
@@ -35,11 +39,11 @@ func TestEachToolsLedgerYieldsItsEntries(t *testing.T) {
 		tested[c.table] = true
 		s.Exec(t, "postgres", "DROP TABLE IF EXISTS "+c.table+"; CREATE TABLE "+c.table+" ("+c.columns+"); INSERT INTO "+
 			c.table+" VALUES "+c.rows)
-		if got := fmt.Sprint(s.Query(t, "postgres", Queries[c.table])); got != c.want {
+		if got := fmt.Sprint(s.Query(t, "postgres", EntriesSQL(c.table, Table{Schema: "public", Name: c.table}))); got != c.want {
 			t.Errorf("%s with %s: entries = %s, want %s", c.table, c.rows, got, c.want)
 		}
 	}
-	if len(tested) != len(Queries) {
-		t.Errorf("%d of %d ledgers are tested", len(tested), len(Queries))
+	if len(tested) != len(Formats()) {
+		t.Errorf("%d of %d ledgers are tested", len(tested), len(Formats()))
 	}
 }

@@ -43,10 +43,19 @@ func (t *tool) decode(f *file) (string, error) {
 		return "", err
 	}
 
-	if !t.readsBOM && (isUTF16(content) || strings.HasPrefix(content, byteOrderMark)) {
+	rest, hasMark := strings.CutPrefix(content, byteOrderMark)
+	if !t.readsBOM && (isUTF16(content) || hasMark && !t.discardsFirstLine(rest)) {
 		return "", refuseEncoding(f, t)
 	}
 	return decodeText(f.path, content)
+}
+
+func (t *tool) discardsFirstLine(text string) bool {
+	if t.upMarker == nil {
+		return false
+	}
+	at := t.upMarker.FindStringIndex(text)
+	return at != nil && strings.TrimSpace(text[:at[0]]) != ""
 }
 
 func refuseEncoding(f *file, t *tool) error {

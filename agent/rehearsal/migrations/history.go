@@ -89,7 +89,7 @@ func (r *reader) noSingleHistory(names []string, tables []ledger.Table, fitting 
 		for _, t := range tables[:min(len(tables), maxNames)] {
 			found = append(found, t.String())
 		}
-		searched = "It tried " + strings.Join(found, ", ") + ". Put the right one into the search path of your login."
+		searched = "It tried " + strings.Join(found, ", ") + ". If one is right, put its schema into your search path."
 	}
 
 	return sqlerr.New(sqlerr.ObjectNotInState, "--pending needs one history table on the predictive instance that fits "+

@@ -21,13 +21,14 @@ var nodePgMigrate = &tool{
 	history:          "pgmigrations",
 	hasTextKeys:      true,
 	outOfOrderOption: "--no-check-order",
+	upMarker:         nodeUpMarker,
 	parse:            parseNodePgMigrate,
 	howToRunAlone:    "use a JavaScript migration that calls pgm.noTransaction()",
 }
 
 var (
-	nodeUpMarker   = regexp.MustCompile(`(?im)^\s*--[\s-]*up\s+migration`)
-	nodeDownMarker = regexp.MustCompile(`(?im)^\s*--[\s-]*down\s+migration`)
+	nodeUpMarker   = regexp.MustCompile(`(?im)(?:^|\r)\s*--[\s-]*up\s+migration`)
+	nodeDownMarker = regexp.MustCompile(`(?im)(?:^|\r)\s*--[\s-]*down\s+migration`)
 )
 
 // identifyNodePgMigrate also returns numbered files that are not SQL, because the tool loads those as programs.

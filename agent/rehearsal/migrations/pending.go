@@ -32,6 +32,9 @@ func (r *reader) skipApplied(all, candidates []*migration) (pending []*migration
 	var applied []*migration
 	var isUnverified, isAssumed bool
 	for _, m := range candidates {
+		if m.directoryKey != "" && h.baseline != nil {
+			return nil, refuse(m.path, "its directory may have its own history table", "Give that directory to --migration.")
+		}
 		e, found := h.find(m)
 		if !found && (m.version == nil || h.baseline == nil || m.version.compare(h.baseline) > 0) {
 			pending = append(pending, m)

@@ -2,9 +2,11 @@ package migrations
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
+	"foreshadow/sql/lexer"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -40,21 +42,23 @@ func (r *reader) describeReading() string {
 	return strings.Join(clauses, ", and ")
 }
 
-// planReadings returns a plan for each reading that has its own script.
+// planReadings returns a plan for each reading that runs the migrations differently. It fails if one of them does.
 func (r *reader) planReadings(selected []*migration) (plans []*Plan, err error) {
+	var failedReading string
 	common := *r.plan
 	releases := r.possibleReleases()
 	for _, release := range releases {
 		for _, takesOther := range []bool{false, true} {
 			r.reading = reading{release: release, takesOther: takesOther, isOneOfMany: len(releases) > 1, sharesCommit: r.runsAtOnce}
 			r.plan = common.clone()
-			if err := r.writePlan(selected); err != nil {
-				return nil, r.explainRefusal(err, len(plans) > 0)
-			}
-
+			failure := r.writePlan(selected)
 			r.plan.Reading = r.describeReading()
-			if !slices.ContainsFunc(plans, func(p *Plan) bool { return p.Script == r.plan.Script }) {
+
+			if failure == nil && !slices.ContainsFunc(plans, r.plan.hasSameEffect) {
 				plans = append(plans, r.plan)
+			} else if failure != nil && err == nil {
+				err = failure
+				failedReading = r.plan.Reading
 			}
 			if len(r.reading.doubts) == 0 {
 				break
@@ -62,16 +66,33 @@ func (r *reader) planReadings(selected []*migration) (plans []*Plan, err error) 
 		}
 	}
 
-	return plans, nil
+	if err != nil && len(plans) > 0 {
+		e := sqlerr.From(err)
+		return nil, e.WithHint("%s This applies if %s.", e.Hint, failedReading)
+	}
+	return plans, err
 }
 
-// explainRefusal adds the reading to an error that other readings might not have.
-func (r *reader) explainRefusal(err error, hasOtherPlan bool) error {
-	if !hasOtherPlan && !r.reading.isOneOfMany {
-		return err
+func (p *Plan) hasSameEffect(other *Plan) bool {
+	return slices.Equal(essentialStatements(p.Script), essentialStatements(other.Script))
+}
+
+// dependsOnBlock matches statements that may behave differently alone in a transaction block than outside one.
+var dependsOnBlock = regexp.MustCompile(`(?i)\b(commit|rollback|call|lock)\b`)
+
+// essentialStatements returns the statements of a script, without a BEGIN and COMMIT that make no difference.
+func essentialStatements(script string) (statements []string) {
+	for _, p := range slices.DeleteFunc(splitQuery(script), piece.isEmpty) {
+		statements = append(statements, withoutTerminator(p.statement))
+		n := len(statements)
+		if n < 3 || statements[n-3] != "BEGIN" || statements[n-1] != "COMMIT" {
+			continue
+		}
+		if only := statements[n-2]; !lexer.RunsAlone(only) && !dependsOnBlock.MatchString(only) {
+			statements = append(statements[:n-3], only)
+		}
 	}
-	e := sqlerr.From(err)
-	return e.WithHint("%s This applies if %s.", e.Hint, r.describeReading())
+	return statements
 }
 
 func (p *Plan) clone() *Plan {

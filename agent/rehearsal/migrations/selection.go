@@ -95,8 +95,6 @@ func (r *reader) identify(f *file) *migration {
 		return m
 	case r.isInSubdirectory(f) || m.isMisnamed || m.version == nil:
 		return nil
-	case r.Pending && !r.tool.hasTextKeys: // each directory would count from 1
-		m.refusal = refuse(f.path, "its directory may have its own history table", "Give that directory to --migration.")
 	}
 
 	m.assumption = fmt.Sprintf("a deployment also runs %s, although %s reads one directory at a time", path.Dir(f.relative), r.tool.name)

@@ -15,6 +15,7 @@ var sqlMigrate = &tool{
 	compare:       byVersion,
 	history:       "gorp_migrations",
 	hasTextKeys:   true,
+	upMarker:      sqlMigrateSection,
 	parse:         parseSQLMigrate,
 	afterCommit:   reportsError,
 	write:         oneFile("%s_safer.sql", "-- +migrate Up notransaction\n", sqlMigrateStep),

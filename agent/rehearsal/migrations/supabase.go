@@ -49,6 +49,7 @@ var (
 	// supabaseRunsAlone matches the outlines of the statements that the CLI runs outside the file's transaction.
 	supabaseRunsAlone = regexp.MustCompile(`^((create( unique)?|drop) index concurrently|reindex .*concurrently|vacuum|` +
 		`alter system|cluster) `)
+	commentBeforeCR = regexp.MustCompile(`(^|\r)--[^\n]*\r[^\r\n]`)
 )
 
 const supabaseNoTransaction = "-- pg-delta: transaction=false"
@@ -77,6 +78,10 @@ func parseSupabase(r *reader, m *migration, text string) (units []unit, err erro
 	release := r.reading.release
 	if isUTF16(m.content) || release == earlySupabase && strings.HasPrefix(m.content, byteOrderMark) {
 		return nil, refuseEncoding(m.file, r.tool)
+	}
+
+	if commentBeforeCR.MatchString(text) {
+		return nil, refuse(m.path, "the Supabase CLI does not end a comment at a carriage return", "Save it with LF or CRLF line ends.")
 	}
 
 	pieces := splitQuery(text)

@@ -2,6 +2,7 @@ package migrations
 
 import (
 	"path/filepath"
+	"regexp"
 	"slices"
 
 	"foreshadow/agent/postgres/ledger"
@@ -63,8 +64,9 @@ type tool struct {
 	// a checksum.
 	verify func(r *reader, m *migration, e ledger.Entry) (state, error)
 
-	readsBOM        bool // the tool removes a byte order mark
-	acceptsCopyData bool // the rows of COPY FROM STDIN may follow the statement
+	readsBOM        bool           // the tool removes a byte order mark
+	upMarker        *regexp.Regexp // the tool discards what precedes it; nil if it does not
+	acceptsCopyData bool           // the rows of COPY FROM STDIN may follow the statement
 	parse           func(r *reader, m *migration, text string) ([]unit, error)
 	surround        func(r *reader, units []unit) ([]unit, error) // adds the tool's own units; may be nil
 	afterCommit     afterCommit

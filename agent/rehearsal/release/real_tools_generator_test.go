@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -188,4 +189,37 @@ func (g *generator) liquibase(version int) (name, text string) {
 			"--comment: a remark\n" + body + g.usually("--rollback "+g.insert(), "/* liquibase rollback\n"+g.insert()+"\n*/") + "\n"
 	}
 	return name, text
+}
+
+func (g *generator) supabase(version int) (name, text string) {
+	return fmt.Sprintf("supabase/migrations/%04d_change.sql", version),
+		g.usually(g.head(), "-- pg-delta: transaction=false\n") + g.body("", "")
+}
+
+func (g *generator) drizzle(version int) (name, text string) {
+	text = g.head() + g.body("", "")
+	for g.rarely(2) {
+		text += g.usually("--> statement-breakpoint\n", "--> statement-breakpoint") + g.body("", "")
+	}
+	return g.name(version, ".sql"), text
+}
+
+func (g *generator) drizzleOne(version int) (name, text string) {
+	_, text = g.drizzle(version)
+	return fmt.Sprintf("2%03d0101000000_change/migration.sql", version), text
+}
+
+// drizzleJournal lists files in the order of their numbers, which also serve as their times.
+func drizzleJournal(paths []string) string {
+	number := func(name string) int {
+		n, _ := strconv.Atoi(strings.Split(path.Base(name), "_")[0]) // zero makes a misnamed file the oldest
+		return n
+	}
+	slices.SortStableFunc(paths, func(a, b string) int { return number(a) - number(b) })
+
+	var entries []string
+	for _, name := range paths {
+		entries = append(entries, fmt.Sprintf(`{"tag": %q, "when": %d}`, strings.TrimSuffix(path.Base(name), ".sql"), number(name)))
+	}
+	return `{"version": "7", "dialect": "postgresql", "entries": [` + strings.Join(entries, ", ") + "]}"
 }

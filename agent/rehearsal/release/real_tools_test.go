@@ -5,12 +5,10 @@ package release
 import (
 	"flag"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -31,19 +29,35 @@ var (
 
 // realTool is an installed migration tool. Its shell command migrates the database in $URL from the directory db.
 type realTool struct {
-	name, command string
-	write         func(g *generator, version int) (name, text string)
+	name    string // with its version, if the rules depend on that
+	command string
+	write   func(g *generator, version int) (name, text string)
 }
 
+// drizzleOneCommand calls the library, since one directory cannot have two versions of drizzle-kit's dependency.
+const drizzleOneCommand = `node -e 'const db = require("drizzle-orm-1/node-postgres").drizzle(process.env.URL);
+  require("drizzle-orm-1/node-postgres/migrator").migrate(db, {migrationsFolder: "db"}).then(() => process.exit())'`
+
+func supabaseTool(version string) realTool {
+	command := "DO_NOT_TRACK=1 PGSSLMODE=disable $NODE_PATH/supabase-" + version + "/bin/supabase --workdir db --yes " +
+		"migration up --include-all --db-url $URL"
+	return realTool{"supabase@" + version, command, (*generator).supabase}
+}
+
+// The commands allow a pending migration to precede an applied one, as a plan assumes.
 var realTools = []realTool{
 	{"dbmate", "dbmate --url $URL --migrations-dir db --no-dump-schema migrate", (*generator).dbmate},
+	{"drizzle@0", `echo "{\"dialect\": \"postgresql\", \"out\": \"db\", \"dbCredentials\": {\"url\": \"$URL\"}}" >drizzle.config.json
+		drizzle-kit migrate`, (*generator).drizzle},
+	{"drizzle@1", drizzleOneCommand, (*generator).drizzleOne},
 	{"golang-migrate", "migrate -path db -database $URL up", (*generator).golangMigrate},
-	{"goose", "goose -dir db postgres $URL up", (*generator).goose},
+	{"goose", "goose -allow-missing -dir db postgres $URL up", (*generator).goose},
 	{"liquibase", "liquibase update --url=jdbc:postgresql://$ADDRESS --username=postgres --changelog-file=db/changelog.xml",
 		(*generator).liquibase},
-	{"node-pg-migrate", "DATABASE_URL=$URL node-pg-migrate up --migrations-dir db", (*generator).nodePgMigrate},
+	{"node-pg-migrate", "DATABASE_URL=$URL node-pg-migrate up --no-check-order --migrations-dir db", (*generator).nodePgMigrate},
 	{"sql-migrate", `echo "development: {dialect: postgres, datasource: '$URL', dir: db}" >dbconfig.yml; sql-migrate up`,
 		(*generator).sqlMigrate},
+	supabaseTool("2.108.0"), supabaseTool("2.114.0"), supabaseTool("3.5.0"),
 }
 
 // observation is what a deployment did. Statements insert their labels into the table trace.
@@ -76,13 +90,31 @@ func newDeployments(t *testing.T, tool realTool) func(t *testing.T, database str
 	}
 }
 
-func (d deployment) HistoryTables() ([]string, error) {
-	return catalog.Values[string](d.t.Context(), d.server.Conn(d.t, d.database),
-		"SELECT name FROM unnest($1::text[]) name WHERE to_regclass(name) IS NOT NULL", slices.Collect(maps.Keys(ledger.Queries)))
+func (d deployment) Tables(names []string) ([]ledger.Table, error) {
+	return catalog.Rows[ledger.Table](d.t.Context(), d.server.Conn(d.t, d.database), ledger.TablesSQL, names)
 }
 
-func (d deployment) History(table string) ([]ledger.Entry, error) {
-	return catalog.Rows[ledger.Entry](d.t.Context(), d.server.Conn(d.t, d.database), ledger.Queries[table])
+func (d deployment) History(format string, table ledger.Table) ([]ledger.Entry, error) {
+	return catalog.Rows[ledger.Entry](d.t.Context(), d.server.Conn(d.t, d.database), ledger.EntriesSQL(format, table))
+}
+
+// writeProjectFiles writes what a project of the tool has beside its migrations.
+func (d deployment) writeProjectFiles() {
+	files := map[string]string{}
+	name, version, _ := strings.Cut(d.tool.name, "@")
+	switch {
+	case name == "supabase":
+		files["package.json"] = fmt.Sprintf(`{"devDependencies": {"supabase": %q}}`, version)
+	case d.tool.name == "drizzle@0":
+		paths, _ := filepath.Glob(filepath.Join(d.dir, "db", "[1-9]*_*.sql"))
+		files["meta/_journal.json"] = drizzleJournal(paths)
+	case name == "drizzle":
+		paths, _ := filepath.Glob(filepath.Join(d.dir, "db", "*", "migration.sql"))
+		for _, path := range paths {
+			files[filepath.Base(filepath.Dir(path))+"/snapshot.json"] = "{}"
+		}
+	}
+	d.writeFiles(files)
 }
 
 func (d deployment) writeFiles(files map[string]string) {
@@ -107,11 +139,12 @@ func (d deployment) writeFiles(files map[string]string) {
 
 // runTool runs the real tool.
 func (d deployment) runTool() (o observation, output string) {
+	d.writeProjectFiles()
 	address := fmt.Sprintf("127.0.0.1:%d/%s", d.port, d.database)
 	cmd := exec.CommandContext(d.t.Context(), "bash", "-c", d.tool.command)
 	cmd.Dir = d.dir
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + d.dir, "ADDRESS=" + address, "JAVA_OPTS=-XX:TieredStopAtLevel=1",
-		"URL=postgres://postgres@" + address + "?sslmode=disable"}
+		"NODE_PATH=" + os.Getenv("NODE_PATH"), "URL=postgres://postgres@" + address + "?sslmode=disable"}
 	out, err := cmd.CombinedOutput()
 	return d.observe(err != nil), string(out)
 }
@@ -146,10 +179,10 @@ func (d deployment) observe(failed bool) observation {
 }
 
 // copy returns the deployment with a copy of its database.
-func (d deployment) copy() deployment {
+func (d deployment) copy(suffix string) deployment {
 	d.server.Exec(d.t, "postgres", "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE datname = $1", d.database)
-	d.server.Exec(d.t, "postgres", "CREATE DATABASE "+d.database+"_copy TEMPLATE "+d.database)
-	d.database += "_copy"
+	d.server.Exec(d.t, "postgres", "CREATE DATABASE "+d.database+"_"+suffix+" TEMPLATE "+d.database)
+	d.database += "_" + suffix
 	return d
 }
 
@@ -187,9 +220,9 @@ func compareDirectory(d deployment, seed int) (result string) {
 	}
 	d.writeFiles(added)
 
-	other := d.copy()
+	unchanged := d.copy("unchanged")
 	want, output := d.runTool()
-	plan, err := migrations.Read(migrations.Options{Path: filepath.Join(d.dir, "db"), Pending: true, Instance: other})
+	plan, err := migrations.Read(migrations.Options{Path: filepath.Join(d.dir, "db"), Pending: true, Instance: unchanged})
 	if err == nil {
 		err = plan.CheckSyntax(func(script string) error {
 			_, err := risk.Parse(script)
@@ -204,8 +237,14 @@ func compareDirectory(d deployment, seed int) (result string) {
 		return "refused, although the tool succeeds"
 	}
 
-	got := other.runScript(plan)
-	if diff := cmp.Diff(want, got); diff != "" || plan.Tool != d.tool.name {
+	// The tool must do what one of the plans does.
+	var got observation
+	for i, p := range append([]*migrations.Plan{plan}, plan.Alternatives...) {
+		if got = unchanged.copy(fmt.Sprint(i)).runScript(p); cmp.Equal(want, got) {
+			break
+		}
+	}
+	if diff := cmp.Diff(want, got); diff != "" || !strings.HasPrefix(d.tool.name, plan.Tool) {
 		d.t.Errorf("read as %s; -tool +script:\n%s\ndeployed: %q\nadded: %q\nscript:\n%s\noutput of the tool:\n%s",
 			plan.Tool, diff, deployed, added, plan.Script, output)
 	}
@@ -242,7 +281,7 @@ VACUUM trace;`
 			}
 
 			files, advice := plan.Safer(script)
-			if tool.name == "node-pg-migrate" {
+			if tool.name == "node-pg-migrate" || plan.Tool == "drizzle" {
 				if len(files) > 0 || !strings.Contains(advice, "cannot") {
 					t.Errorf("advice = %q with %v, want no files, because SQL files always run in a transaction", advice, files)
 				}

@@ -13,6 +13,7 @@ import (
 func (r *Report) AddPlan(plan *migrations.Plan) {
 	r.Tool = plan.Tool
 	r.Skipped = plan.Skipped
+	r.Assumptions = plan.Assumptions
 	r.locateSteps(plan)
 	for _, remark := range slices.Concat(plan.Remarks, summarizeSkipped(plan.Skipped)) {
 		r.Steps = append(r.Steps, Step{Phase: phaseDetail, Detail: &remark})
@@ -31,6 +32,18 @@ func (r *Report) AddPlan(plan *migrations.Plan) {
 			r.SaferFiles = append(r.SaferFiles, files...)
 		}
 	}
+}
+
+// maxAssumptions is the number of assumptions that stand below a verdict. JSON lists all.
+const maxAssumptions = 5
+
+// MainAssumptions returns the last assumptions, which concern the newest files.
+func (r *Report) MainAssumptions() []string {
+	omitted := len(r.Assumptions) - maxAssumptions
+	if omitted <= 1 {
+		return r.Assumptions
+	}
+	return append(slices.Clip(r.Assumptions[omitted:]), fmt.Sprintf("%d further conditions, which --format json lists", omitted))
 }
 
 // listFiles prints each file after its name. The names are not comments, so that the whole cannot run as one file.

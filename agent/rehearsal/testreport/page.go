@@ -120,7 +120,11 @@ func (r *Report) headline() (headline, note string) {
 	if rest != "" {
 		rest += ". "
 	}
-	return headline, strings.TrimSpace(rest + r.Caveats)
+	rest += r.Caveats
+	for _, clause := range r.MainAssumptions() {
+		rest += " Assumed: " + clause + "."
+	}
+	return headline, strings.TrimSpace(rest)
 }
 
 // planChanges pairs the plans before and after the change by the texts of their statements. The notes say what is missing.

@@ -52,9 +52,10 @@ type Report struct {
 	Timeline   []Event     `json:"-"`
 
 	// These are set only for --migration.
-	Tool       string               `json:"tool,omitempty"`
-	Skipped    []migrations.Skipped `json:"skipped,omitempty"`
-	SaferFiles []migrations.File    `json:"safer_files,omitempty"`
+	Tool        string               `json:"tool,omitempty"`
+	Skipped     []migrations.Skipped `json:"skipped,omitempty"`
+	SaferFiles  []migrations.File    `json:"safer_files,omitempty"`
+	Assumptions []string             `json:"assumptions,omitempty"` // clauses that must hold for the verdict to apply
 
 	width int // of the terminal; 0 if lines are not wrapped
 }
