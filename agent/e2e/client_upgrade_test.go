@@ -31,7 +31,9 @@ func checkClientWithRelease(t *testing.T, release string) {
 	tool := []string{"--", filepath.Join(bin, "psql"), "-Xc", "ALTER TABLE orders ADD note text"}
 	test := []string{"test", "--instance=weekly", "--html-file=test.html"}
 	c.expect(t, 0, "pass: ", slices.Concat(test, strings.Split(ciLoadLines, "\n"), tool)...)
-	if got, want := readOptional(t, filepath.Join(c.dir, "test.html")), "No timeline was recorded"; !strings.Contains(got, want) {
-		t.Errorf("page = %s, want %q", got, want)
+	page := readOptional(t, filepath.Join(c.dir, "test.html"))
+	lacksTimeline := release == "d4dfea7a" || release == "e65bba90"
+	if strings.Contains(page, "No timeline was recorded") != lacksTimeline {
+		t.Errorf("page = %s, want a remark on a missing timeline only before 0.4.0", page)
 	}
 }

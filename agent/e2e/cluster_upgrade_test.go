@@ -13,8 +13,8 @@ import (
 
 var releases = flag.String("releases", "", "directory of earlier releases' programs, which are named by commit")
 
-// recentReleases are the commits of 0.2.0 and 0.3.0.
-var recentReleases = []string{"d4dfea7a", "e65bba90"}
+// recentReleases are the commits of 0.2.0, 0.3.0 and 0.4.0.
+var recentReleases = []string{"d4dfea7a", "e65bba90", "ab576797"}
 
 // TestClusterUpgradeLimitsVoters upgrades six voters one at a time, and makes decisions on both releases meanwhile.
 func TestClusterUpgradeLimitsVoters(t *testing.T) {
