@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"foreshadow/agent/config"
+	"foreshadow/agent/database/cache"
 	"foreshadow/agent/database/group"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/predict/findings"
@@ -51,6 +52,8 @@ type Options struct {
 // Set holds the followed databases in order of discovery. None is ever removed, so a database that was dropped on
 // the primary stays readable.
 type Set struct {
+	Caches cache.Group // all caches of the agent that hold values of rows
+
 	o       Options
 	slots   orphanSlots
 	copying chan struct{}     // semaphore for table copy sessions
