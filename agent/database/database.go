@@ -196,7 +196,7 @@ func (ds *Set) openForecasts(d *Database, dsn, dir string) (err error) {
 		Usage:  d.Sampler.Usage,
 		Ranges: d.Sampler.Ranges, Sampled: d.Sampler.Sampled(), DSN: dsn, Ages: d.Shadow.ChangedAge,
 		Standbys: func() []findings.Standby { return ds.o.Group.Standbys(ds.SystemID(), d.Name) },
-		Revision: d.Shadow.Revision, Excluded: d.source.ExcludedTables,
+		Revision: d.Shadow.Revision, Excluded: d.source.ExcludedTables, Caches: &ds.Caches,
 		Found: func(list findings.List) {
 			if ds.o.Found != nil {
 				ds.o.Found(d.Name, list)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"foreshadow/agent/database/cache"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/forecast/limits"
@@ -81,8 +82,9 @@ func (s samples) capacities(object string, c *change.Column) []columnUse {
 // columnUses reads the usage of a table's columns, at most once an hour. A partition also has the keys of its ancestors.
 func (r *reader) columnUses(ctx context.Context, in samples, rel change.Relation, ancestors []string) ([]columnUse, error) {
 	m := r.cacheFor(rel)
-	if in.at.Sub(m.usesAt) < columnInterval {
-		return m.uses, nil
+	known, store := cache.Load[[]columnUse](r.uses, rel.OID, nil)
+	if known != nil && in.at.Sub(m.usesAt) < columnInterval {
+		return known, nil
 	}
 
 	var found []columnUse
@@ -102,8 +104,8 @@ func (r *reader) columnUses(ctx context.Context, in samples, rel change.Relation
 	}
 
 	same := func(a, b columnUse) bool { return a.object == b.object && a.kind == b.kind && a.bound == b.bound }
-	if !m.due(m.usesAt, in.at, columnInterval) && slices.EqualFunc(found, m.uses, same) {
-		return m.uses, nil
+	if !m.due(m.usesAt, in.at, columnInterval) && slices.EqualFunc(found, known, same) {
+		return known, nil
 	}
 
 	uses, err := r.rows.ColumnUses(ctx, rel.OID, requests, m.created)
@@ -113,7 +115,8 @@ func (r *reader) columnUses(ctx context.Context, in samples, rel change.Relation
 	for i := range uses {
 		found[i].ColumnUse = uses[i]
 	}
-	m.uses, m.usesAt = found, in.at
+	store(found)
+	m.usesAt = in.at
 	return found, nil
 }
 

@@ -36,7 +36,7 @@ func (r *Runner) VolumesFrom(ctx context.Context, cut, horizon time.Time, measur
 
 	o := r.o
 	o.Store, o.Events, o.Clock = store, "", func() time.Time { return cut }
-	in, err := (&reader{o: &o, rows: store, tables: map[uint32]*tableCache{}}).gather(ctx, r.Params())
+	in, err := newReader(&o, store).gather(ctx, r.Params())
 	if err != nil {
 		return nil, fmt.Errorf("read the history until %s: %w", cut.Format(time.RFC3339), err)
 	}

@@ -153,8 +153,7 @@ func (s Survey) Findings(ctx context.Context, db *conninfo.Reader, o findings.Op
 	if in.p, err = readParams(nil); err != nil {
 		return result, err
 	}
-	r := &reader{rows: s.Rows, tables: map[uint32]*tableCache{},
-		o: &Options{Ranges: s.Sampler.Ranges, Partitions: s.Sampler.Partitions, References: s.Sampler.References}}
+	r := newReader(&Options{Ranges: s.Sampler.Ranges, Partitions: s.Sampler.Partitions, References: s.Sampler.References}, s.Rows)
 	if err := r.gatherVolumes(ctx, in); err != nil {
 		return result, err
 	}

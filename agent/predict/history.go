@@ -24,8 +24,7 @@ type tableCache struct {
 	version  int32
 	created  string // the created-at column, or ""
 	chosenAt time.Time
-	uses     []columnUse
-	usesAt   time.Time
+	usesAt   time.Time // see reader.uses
 
 	// A table is not scanned while its rows are unchanged, except once a day, because rows dated in the future age.
 	revision  uint64

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/agent/database/cache"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/forecast/csvfile"
@@ -32,7 +33,12 @@ type reader struct {
 	o             *Options
 	rows          Rows
 	tables        map[uint32]*tableCache // by OID
+	uses          *cache.Cache           // a []columnUse for each OID; their extremes are values of rows
 	lastStatement time.Time              // time of the last DDL statement read
+}
+
+func newReader(o *Options, rows Rows) *reader {
+	return &reader{o: o, rows: rows, tables: map[uint32]*tableCache{}, uses: o.Caches.New()}
 }
 
 func (r *reader) gather(ctx context.Context, p Params) (*inputs, error) {

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"foreshadow/agent/database/cache"
 	"foreshadow/agent/predict/findings"
 	"foreshadow/agent/predict/sampler"
 	"foreshadow/agent/shadow/change"
@@ -70,6 +71,7 @@ type Options struct {
 	Standbys   func() []findings.Standby        // may be nil
 	Ages       Ages                             // may be nil
 	Revision   func(oid uint32) uint64          // changes with a table's rows; nil or 0 means unknown
+	Caches     *cache.Group                     // of the agent; may be nil
 	Found      func(findings.List)              // called with the findings of each run; may be nil
 	Accepted   []forecast.Acknowledgment        // findings that need no attention
 	Created    []string                         // declared creation times, as schema.table.column
@@ -82,7 +84,7 @@ type Options struct {
 // Runner computes forecasts periodically and answers queries from the last run. It is safe for concurrent use.
 type Runner struct {
 	o      Options
-	reader reader
+	reader *reader
 	coming expecting
 	turn   chan struct{} // held during a run
 
@@ -142,7 +144,7 @@ func New(o Options) (*Runner, error) {
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	r := &Runner{o: o, turn: make(chan struct{}, 1)}
-	r.reader = reader{o: &r.o, rows: o.Store, tables: map[uint32]*tableCache{}}
+	r.reader = newReader(&r.o, o.Store)
 	return r, r.SetModel(Model{})
 }
 

@@ -3,6 +3,9 @@ package predict
 import (
 	"testing"
 	"time"
+
+	"foreshadow/agent/database/cache"
+	"foreshadow/forecast"
 )
 
 // A table is scanned again when its revision changes or a day has passed, and not otherwise.
@@ -28,4 +31,32 @@ func TestUnchangedTablesAreNotScanned(t *testing.T) {
 			t.Errorf("step %+v: rows = %v, want %v", step, got, step.want)
 		}
 	}
+}
+
+func TestErasedMaximumIsNotReused(t *testing.T) {
+	t.Parallel()
+	const marker = 2_000_000_007
+	f := &fake{now: noon}
+	f.key(marker)
+	var caches cache.Group
+	r, err := New(Options{Store: f, Clock: f.Clock, Caches: &caches, Revision: func(uint32) uint64 { return 1 }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantMaximum := func(when string, want float64) {
+		t.Helper()
+		in, err := r.reader.gather(t.Context(), r.Params())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := in.volumes.tables[0].columns[0].Max; got != want {
+			t.Errorf("maximum %s = %.0f, want %.0f", when, got, want)
+		}
+	}
+
+	wantMaximum("at first", marker)
+	f.tables[0].uses["id"] = forecast.ColumnUse{Max: 5}
+	wantMaximum("from the cache", marker)
+	caches.Forget()
+	wantMaximum("after an erasure", 5)
 }

@@ -111,6 +111,7 @@ func (s *Service) Execute(ctx context.Context, r state.Request) (receipt string,
 	progress("hashing snapshots")
 	erasure := snapshots.Erasure{Request: r, Tables: before, Columns: o.erasedColumns(before), Requests: s.Requests}
 	prefix, err := s.Snapshots.Preserve(shadow.IncludeWithheld(ctx), erasure, func() error {
+		defer s.Databases.Caches.Forget() // a failed erasure may have deleted the data too
 		return history.Erase(ctx, before, o.Selection, table.Erased{Request: r.ID, Hash: r.Hash}, progress)
 	})
 	if err != nil {

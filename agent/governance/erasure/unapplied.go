@@ -32,6 +32,7 @@ type Guard struct {
 	mu        sync.Mutex
 	seen      map[uint64]bool // the executed erasures, by request
 	unapplied []*unapplied
+	hasNew    bool // an erasure was added since the last comparison
 }
 
 // unapplied is an executed erasure that is not known to be in the history.
@@ -93,6 +94,7 @@ func (g *Guard) add(requests []state.Request) {
 			continue
 		}
 		g.seen[r.ID] = true
+		g.hasNew = true
 		var p Plan
 		if err := json.Unmarshal([]byte(r.Plan), &p); err != nil {
 			g.Log.Error("could not read the plan of an erasure", "request", r.ID, "error", err)
@@ -117,6 +119,12 @@ func (g *Guard) compare() {
 		if err := g.withhold(d); err != nil {
 			g.Log.Debug("could not compare the history with the erasures; retrying", "database", d.Name, "error", err)
 		}
+	}
+
+	// Another agent may have executed the erasure, or its tables may have been readable until now.
+	if g.hasNew {
+		g.Databases.Caches.Forget()
+		g.hasNew = false
 	}
 }
 

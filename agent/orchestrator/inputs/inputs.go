@@ -10,11 +10,11 @@ import (
 	"log/slog"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"foreshadow/agent/config"
 	"foreshadow/agent/database"
+	"foreshadow/agent/database/cache"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator/builder/planonly"
 	"foreshadow/agent/orchestrator/plan"
@@ -44,12 +44,13 @@ type Options struct {
 type Provider struct {
 	o              Options
 	counter        rowCounter
-	lastStatistics sync.Map // planner statistics as JSON, by database name
+	lastStatistics *cache.Cache // planner statistics as JSON, by database name
 }
 
 // New returns a Provider.
 func New(o Options) *Provider {
-	return &Provider{o: o, counter: rowCounter{last: map[string]map[uint32]rowCount{}}}
+	return &Provider{o: o, counter: rowCounter{last: map[string]map[uint32]rowCount{}},
+		lastStatistics: o.Databases.Caches.New()}
 }
 
 // Instance returns the inputs for building a database's instances.
@@ -142,19 +143,19 @@ func (p *Provider) statistics(ctx context.Context, name string) (planonly.Statis
 		return planonly.Statistics{}, err
 	}
 
+	last, store := cache.Load[[]byte](p.lastStatistics, name, cache.Rights{"all except " + d.Exclusions.Export()})
 	s, why := readStatistics(ctx, p.o.Settings, d)
 	if why == nil {
 		text, err := json.Marshal(s) // a copy, since the caller may modify s
-		p.lastStatistics.Store(name, text)
+		store(text)
 		return s, err
 	}
-	last, ok := p.lastStatistics.Load(name)
-	p.o.Log.Warn("could not read the planner's statistics", "database", name, "older_ones", ok, "error", why)
-	if !ok {
+	p.o.Log.Warn("could not read the planner's statistics", "database", name, "older_ones", last != nil, "error", why)
+	if last == nil {
 		return s, sqlerr.New(sqlerr.ObjectNotInState, "the planner's statistics of database %q are not known yet", name).
 			WithHint("Try again when the primary can be reached.")
 	}
-	return s, json.Unmarshal(last.([]byte), &s)
+	return s, json.Unmarshal(last, &s)
 }
 
 func readStatistics(ctx context.Context, s *config.Settings, d *database.Database) (out planonly.Statistics, err error) {

@@ -146,6 +146,40 @@ func TestStatisticsAreCachedOnlyInMemory(t *testing.T) {
 	if last, err := f.statistics(t.Context(), "shop"); err != nil || !gocmp.Equal(last, read) {
 		t.Errorf("statistics without the primary (-want +got):\n%s%v", gocmp.Diff(read, last), err)
 	}
+
+	set.Caches.Forget()
+	if last, err := f.statistics(t.Context(), "shop"); sqlerr.Code(err) != sqlerr.ObjectNotInState {
+		t.Errorf("statistics after an erasure = %+v, %v; want SQLSTATE %s", last, err, sqlerr.ObjectNotInState)
+	}
+}
+
+func TestCachedStatisticsEndWithANewExclusion(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t)
+	pg.CreateDatabase(t, "shop")
+	pg.Exec(t, "shop", "CREATE TABLE people AS SELECT 'quillfeather' AS name FROM generate_series(1, 99); ANALYZE people")
+
+	s, err := config.Default()
+	requireNoError(t, err)
+	s.Source.DSN = pg.DSN("postgres", "shop")
+	s.Source.Exclude = []string{"public.people.secret?"}
+	s.Server.DataDir = pgtest.Dir(t)
+	log := slog.New(slog.DiscardHandler)
+	set := database.New(database.Options{Settings: s, Mirror: &mirror.Mirror{}, Log: log})
+	defer set.Close()
+	requireNoError(t, set.OpenKnown(t.Context()))
+
+	p := New(Options{Settings: s, Databases: set, Log: log})
+	_, err = p.statistics(t.Context(), "shop")
+	requireNoError(t, err)
+	pg.Exec(t, "shop", "ALTER TABLE people RENAME name TO secret")
+	_, err = set.List()[0].Exclusions.Refresh(t.Context(), pg.Conn(t, "shop"))
+	requireNoError(t, err)
+	requireNoError(t, pg.Kill())
+
+	if last, err := p.statistics(t.Context(), "shop"); sqlerr.Code(err) != sqlerr.ObjectNotInState {
+		t.Errorf("statistics without the primary = %+v, %v; want SQLSTATE %s", last, err, sqlerr.ObjectNotInState)
+	}
 }
 
 // dumped is the schema of a primary in files: roles, what comes before the rows, and what comes after them.
