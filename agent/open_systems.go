@@ -158,7 +158,7 @@ func (a *Agent) openInstances() (err error) {
 	a.instances, err = orchestrator.New(orchestrator.Options{
 		Dir: a.dir("instances"), Locales: a.localeDir(),
 		BinDir: s.Server.PGBin, OSUser: s.Server.OSUser, Source: in.Instance,
-		Schema: inputs.Schema{Mirror: a.mirror},
+		Schema: inputs.Schema{Mirror: a.mirror}, Caches: &a.databases.Caches,
 		Masking: func(ctx context.Context, database string, o masking.Options) (masking.Plan, error) {
 			return a.masker.Plan(ctx, database, o)
 		},

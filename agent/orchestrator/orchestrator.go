@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"foreshadow/agent/database/cache"
 	"foreshadow/agent/orchestrator/builder"
 	"foreshadow/agent/orchestrator/builder/masking"
 	"foreshadow/agent/orchestrator/host/backend"
@@ -35,6 +36,7 @@ type Options struct {
 	Schema         plan.Schema
 	Masking        plan.Masking           // nil masks nothing
 	MaskDecisions  registry.MaskDecisions // may be nil
+	Caches         *cache.Group           // of the agent; may be nil
 	Reserved       func() []string        // names an instance may not take: the source databases
 	Backend        string                 // default backend; local if empty
 	Kubernetes     func() (*kubernetes.Cluster, error)
@@ -103,7 +105,7 @@ func (o *Orchestrator) openParts(opts Options) (err error) {
 	if o.Backtests, err = registry.OpenBacktests(filepath.Join(opts.Dir, "backtests"), opts.Now()); err != nil {
 		return err
 	}
-	o.Registry = registry.New(filepath.Join(opts.Dir, "records"), opts.MaskDecisions)
+	o.Registry = registry.New(filepath.Join(opts.Dir, "records"), opts.MaskDecisions, opts.Caches)
 	o.Operations = &registry.Operations{Now: opts.Now, Log: opts.Log}
 
 	auxiliary := backend.NewAuxiliary()

@@ -3,9 +3,9 @@ package host
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"time"
 
+	"foreshadow/agent/database/cache"
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/postgres/restore"
@@ -72,9 +72,12 @@ type Details struct {
 	Release      func()
 
 	// Cache holds what tests have learned about the instance, until it is rebuilt or dropped. It may be nil.
-	Cache *sync.Map
+	Cache *cache.Cache
 	// Compare implements Differences. It is nil if the server is not an instance or a copy of one.
 	Compare func(context.Context) (difference.Record, error)
+	// Hidden returns the columns that have been masked since the build, and the primary's current exclusions. It is nil
+	// if Compare is.
+	Hidden func(context.Context) (difference.Record, error)
 }
 
 // Differences returns how the server differs from the primary now.

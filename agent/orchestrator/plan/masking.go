@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/builder/masking"
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
@@ -55,6 +56,31 @@ func (c InstanceConfig) ApprovedMasking() masking.Plan {
 		return masking.Plan{Mode: masking.Rules}
 	}
 	return *c.Masking
+}
+
+// MaskedColumns returns the columns whose values a masking plan replaces.
+func MaskedColumns(p masking.Plan) (all difference.Record) {
+	for _, t := range p.Tables {
+		for _, c := range t.Columns {
+			if c.Using != string(masking.Keep) {
+				all = append(all, difference.Difference{Kind: difference.Masked, Table: t.Relation, Column: c.Name,
+					Detail: "is masked"})
+			}
+		}
+	}
+	return all
+}
+
+// AddedSince returns the columns that the current rules and labels mask, but an instance's approved plan does not.
+func (m Masking) AddedSince(ctx context.Context, c InstanceConfig) (difference.Record, error) {
+	approved := c.ApprovedMasking()
+	now, err := m.plan(ctx, c.Source, masking.Options{Mode: approved.Mode, Reason: approved.Reason})
+	if now == nil {
+		return nil, err
+	}
+
+	was := decisions(approved)
+	return MaskedColumns(*now).Filter(func(d difference.Difference) bool { return was[d.Table+"."+d.Column] == "" }), nil
 }
 
 // Masker returns the masker for a build, or an error if the masking plan has changed since approval. It retries for

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"foreshadow/agent/orchestrator/builder/fidelity"
-	"foreshadow/agent/orchestrator/builder/masking"
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/postgres/ledger"
@@ -21,16 +20,7 @@ func (r *Record) BuiltDifferences() difference.Record {
 	} else if r.Schema == nil && all == nil {
 		all = r.reportedDifferences()
 	}
-
-	for _, t := range r.Config.ApprovedMasking().Tables {
-		for _, c := range t.Columns {
-			if c.Using != string(masking.Keep) {
-				all = append(all, difference.Difference{Kind: difference.Masked, Table: t.Relation, Column: c.Name,
-					Detail: "is masked"})
-			}
-		}
-	}
-	return all
+	return append(all, plan.MaskedColumns(r.Config.ApprovedMasking())...)
 }
 
 // reportedDifferences reads the report of an instance that was built before records had differences.

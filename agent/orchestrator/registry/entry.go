@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"foreshadow/agent/database/cache"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/plan"
 )
@@ -13,7 +14,7 @@ type Entry struct {
 	Config *plan.InstanceConfig    // of the record; immutable
 	Staged bool                    // see Registry.Stage
 	Cancel context.CancelCauseFunc // cancels the build, if it is still running
-	Cache  sync.Map                // see host.Details
+	Cache  *cache.Cache            // see host.Details
 
 	registry     *Registry
 	record       Record        // guarded by registry.mu
@@ -27,7 +28,7 @@ type Entry struct {
 
 // NewEntry returns an entry that is not registered yet; see Commit.
 func (g *Registry) NewEntry(r Record, server *host.Server) *Entry {
-	return &Entry{Config: &r.Config, Cancel: func(error) {}, registry: g, record: r, Server: server}
+	return &Entry{Config: &r.Config, Cancel: func(error) {}, Cache: g.caches.New(), registry: g, record: r, Server: server}
 }
 
 // newBuild returns an entry that can be canceled and waited for, until endBuild is called.

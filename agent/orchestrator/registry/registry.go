@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 
+	"foreshadow/agent/database/cache"
 	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/sql/sqlerr"
 )
@@ -18,6 +19,7 @@ import (
 type Registry struct {
 	files         records
 	maskDecisions MaskDecisions
+	caches        *cache.Group
 
 	mu          sync.Mutex
 	instances   map[string]*Entry // by Record.key
@@ -35,9 +37,9 @@ func ErrUnknownInstance(name string) error {
 }
 
 // New returns an empty registry for the records in a directory.
-func New(dir string, decisions MaskDecisions) *Registry {
-	return &Registry{files: recordsIn(dir), maskDecisions: decisions, instances: map[string]*Entry{},
-		connections: map[string]int{}, holds: map[*Record]bool{}}
+func New(dir string, decisions MaskDecisions, caches *cache.Group) *Registry {
+	return &Registry{files: recordsIn(dir), maskDecisions: decisions, caches: caches,
+		instances: map[string]*Entry{}, connections: map[string]int{}, holds: map[*Record]bool{}}
 }
 
 // Load reads the records of ready and failed instances, and deletes the others. The executor then rebuilds approved

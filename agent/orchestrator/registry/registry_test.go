@@ -9,7 +9,7 @@ import (
 
 func TestFailedBuildsAndCopiesUseNoSeparateResources(t *testing.T) {
 	t.Parallel()
-	g := New(t.TempDir(), nil)
+	g := New(t.TempDir(), nil, nil)
 	for name, r := range map[string]Record{
 		"ready": {State: Ready}, "failed": {State: Failed}, "copy": {State: Ready, Copy: &NamedCopy{}},
 	} {
@@ -23,7 +23,7 @@ func TestFailedBuildsAndCopiesUseNoSeparateResources(t *testing.T) {
 
 func TestBuildAfterCloseIsCanceled(t *testing.T) {
 	t.Parallel()
-	g := New(t.TempDir(), nil)
+	g := New(t.TempDir(), nil, nil)
 	g.Close()
 	err := g.BuildOnce(t.Context(), Record{}, func(ctx context.Context, _ *Entry) error { return context.Cause(ctx) })
 	if sqlerr.Code(err) != sqlerr.AdminShutdown {

@@ -63,9 +63,7 @@ func (g *Registry) Commit(old, next *Entry) error {
 
 	current := g.NewEntry(r, next.CurrentServer())
 	if old != nil && r.Config.Follow && old.Config.Generation == r.Config.Generation { // a rebuild can have other masks
-		for key, value := range old.Cache.Range {
-			current.Cache.Store(key, value)
-		}
+		current.Cache = old.Cache
 	}
 
 	g.mu.Lock()

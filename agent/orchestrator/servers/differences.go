@@ -7,6 +7,7 @@ import (
 
 	"foreshadow/agent/orchestrator/builder"
 	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/agent/orchestrator/plan"
 	"foreshadow/agent/orchestrator/registry"
 )
 
@@ -38,4 +39,18 @@ func (s *Servers) Outgrown(ctx context.Context, r registry.Record) (difference.R
 	}
 	counts, err := source.RowCounts(ctx)
 	return append(filled, r.Outgrown(counts)...), err
+}
+
+// hidden implements host.Details.Hidden.
+func (s *Servers) hidden(ctx context.Context, c plan.InstanceConfig) (difference.Record, error) {
+	source, err := s.Builder.Sources(c.Source)
+	if err != nil {
+		return nil, err
+	}
+
+	all, err := s.Builder.Masking.AddedSince(ctx, c)
+	for _, e := range source.Excluded {
+		all = append(all, difference.Difference{Kind: difference.Excluded, Table: e.Schema + "." + e.Table, Column: e.Column})
+	}
+	return all, err
 }

@@ -47,8 +47,9 @@ func (s *Servers) Use(ctx context.Context, name string) (*host.Lease, error) {
 	l := i.Config.Lease(running)
 	l.Release = release
 	l.BuiltAt = r.CreatedAt
-	l.Cache = &i.Cache
+	l.Cache = i.Cache
 	l.Compare = func(ctx context.Context) (difference.Record, error) { return s.Differences(ctx, i.Record(), true) }
+	l.Hidden = func(ctx context.Context) (difference.Record, error) { return s.hidden(ctx, *i.Config) }
 	return l, nil
 }
 

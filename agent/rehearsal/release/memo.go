@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"foreshadow/agent/database/cache"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/agent/rehearsal/workload"
@@ -98,6 +99,21 @@ func measureBaseline(ctx context.Context, t *measurement, earlier storedRun) (st
 		Factor: o.Factor, Duration: o.Duration, Connections: o.Connections}}, err
 }
 
+// loadMemo returns the memo of an earlier test that could read no more than this one, and a function that replaces it.
+func loadMemo(ctx context.Context, t *measurement) (storedMemo, func(storedMemo)) {
+	if t.candidate.Cache == nil || t.RemovedRows > 0 {
+		return storedMemo{}, func(storedMemo) {}
+	}
+
+	earlier, store := cache.Load[storedMemo](t.candidate.Cache, [2]string{t.Tester.Role, t.User}, t.access.rights())
+	return earlier, func(next storedMemo) {
+		// A privilege that was granted during the test is not among the entry's rights, so revoking it would go unnoticed.
+		if now, _ := readLoginRights(ctx, t); t.access.onPrimary.Include(now) {
+			store(next)
+		}
+	}
+}
+
 // measureBefore chooses the parameters and measures the load before a migration. It calls only the statements that no
 // earlier test has called on the same rows.
 func measureBefore(ctx context.Context, t *measurement) error {
@@ -106,15 +122,12 @@ func measureBefore(ctx context.Context, t *measurement) error {
 	if err != nil {
 		return err
 	}
-	stored := storedMemo{nextXID: state[0].NextXID, createdAt: t.runner.Now()}
-	key := [2]string{t.Tester.Role, t.User}
-	usesCache := t.candidate.Cache != nil && t.RemovedRows == 0
-	if usesCache {
-		cached, _ := t.candidate.Cache.Load(key)
-		old, _ := cached.(storedMemo)
-		if stored.createdAt.Sub(old.createdAt) < memoLifetime {
-			stored = old
-		}
+	if t.access, err = readAccess(ctx, t, state[0].NextXID); err != nil {
+		return err
+	}
+	stored, store := loadMemo(ctx, t)
+	if t.runner.Now().Sub(stored.createdAt) >= memoLifetime {
+		stored = storedMemo{nextXID: state[0].NextXID, createdAt: t.runner.Now()}
 	}
 
 	// Most parameters survive a change of the instance, and trying them is faster than choosing new ones.
@@ -147,9 +160,7 @@ func measureBefore(ctx context.Context, t *measurement) error {
 		t.Remembered = len(remembered)
 	}
 
-	if usesCache {
-		stored.Memo = t.replay.Memo(t.Before)
-		t.candidate.Cache.Store(key, stored)
-	}
+	stored.Memo = t.replay.Memo(t.Before)
+	store(stored)
 	return nil
 }

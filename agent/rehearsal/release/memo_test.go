@@ -3,10 +3,10 @@ package release
 import (
 	"context"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 
+	"foreshadow/agent/database/cache"
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/orchestrator/host/hosttest"
@@ -19,8 +19,17 @@ import (
 // registeredInstance gives its copies a cache and differences, as the orchestrator does.
 type registeredInstance struct {
 	*hosttest.Instance
-	cache       sync.Map
+	caches      cache.Group
+	cache       *cache.Cache
 	differences difference.Record
+	hidden      difference.Record
+	hiddenErr   error
+}
+
+func newRegisteredInstance(t *testing.T) *registeredInstance {
+	i := &registeredInstance{Instance: newTestInstance(t)}
+	i.cache = i.caches.New()
+	return i
 }
 
 func (i *registeredInstance) Copy(ctx context.Context, name string) (*host.Lease, error) {
@@ -28,15 +37,16 @@ func (i *registeredInstance) Copy(ctx context.Context, name string) (*host.Lease
 	if err != nil {
 		return nil, err
 	}
-	lease.Cache = &i.cache
+	lease.Cache = i.cache
+	lease.Hidden = func(context.Context) (difference.Record, error) { return i.hidden, i.hiddenErr }
 	lease.Compare = func(context.Context) (difference.Record, error) { return i.differences, nil }
 	return lease, nil
 }
 
 func TestLaterTestsReuseMeasurementsUntilTheInstanceChanges(t *testing.T) {
 	t.Parallel()
-	instance := &registeredInstance{Instance: newTestInstance(t),
-		differences: difference.Record{{Kind: difference.Excluded, Table: "public.customers"}}}
+	instance := newRegisteredInstance(t)
+	instance.differences = difference.Record{{Kind: difference.Excluded, Table: "public.customers"}}
 	r, err := rehearsal.New(rehearsal.Options{Dir: pgtest.Dir(t), Instances: instance,
 		Source: func(string) (rehearsal.Source, error) {
 			return rehearsal.Source{SystemID: "1", Predictor: noLoad{}}, nil

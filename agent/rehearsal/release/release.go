@@ -65,6 +65,7 @@ type measurement struct {
 
 	source    rehearsal.Source
 	candidate *host.Lease
+	access    access
 	replay    *workload.Replay
 	losses    lossWatch
 	stopped   bool            // the change failed, so that no load can follow

@@ -22,8 +22,8 @@ const (
 const unreadableStates = "the agent could not read them from the change log"
 
 // readStates returns the states that the application has recently written to a table of the copy. It reads them with the
-// privileges of the test's login, and only for the columns whose real values the instance has. After a failure, the
-// replay takes its values from the instance.
+// privileges of the test's login, and only for the columns whose real values the instance has and may still get. After a
+// failure, the replay takes its values from the instance.
 func (t *measurement) readStates(ctx context.Context, oid uint32) (states workload.States) {
 	columns, err := rehearsal.OwnerRows[struct{ Table, Name string }](ctx, t.candidate, sqlFile("state_columns"), oid)
 	if err != nil {
@@ -35,7 +35,7 @@ func (t *measurement) readStates(ctx context.Context, oid uint32) (states worklo
 
 	table := columns[0].Table
 	names := t.Owners.Of(facts.Unqualified(table))
-	differences := t.Differences.NamedIn(names)
+	differences := slices.Concat(t.Differences, t.access.hidden).NamedIn(names)
 	for _, column := range columns {
 		if slices.ContainsFunc(differences, func(d difference.Difference) bool { return hidesValues(d, column.Name) }) {
 			states.Hidden = append(states.Hidden, column.Name)
@@ -71,6 +71,10 @@ func (t *measurement) readStates(ctx context.Context, oid uint32) (states worklo
 
 // queryStates returns the rows of recent_states.sql, or none if the table has no recent writes.
 func (t *measurement) queryStates(ctx context.Context, table string, columns []string) (string, error) {
+	if t.access.err != nil {
+		return "", t.access.err
+	}
+
 	read := constraintChecker{t}.readCaptured
 	since, err := read(ctx, recentStartQuery(table, table, stateVersions, t.runner.Now()), 1)
 	if err != nil || since == "" {

@@ -35,14 +35,18 @@ const (
 // change log.
 type jobsTest struct {
 	capturedServer
-	instance *registeredInstance
-	tester   string
-	readErr  error
-	reads    int
+	instance  *registeredInstance
+	tester    string
+	readable  string // the result of readable.sql
+	states    string // the result of recent_states.sql
+	afterRead func() // is called when the states have been read; may be nil
+	readErr   error
+	reads     int
 }
 
 func newJobsTest(t *testing.T) *jobsTest {
-	j := &jobsTest{instance: &registeredInstance{Instance: newTestInstance(t)}, tester: "ci"}
+	j := &jobsTest{instance: newRegisteredInstance(t), tester: "ci", readable: "public jobs\n",
+		states: "insert\tdone\ninsert\trunning\nupdate\tdone\nupdate\trunning\n"}
 	j.instance.Run("next", jobsSQL)
 	return j
 }
@@ -51,9 +55,14 @@ func (j *jobsTest) ReadRows(_ context.Context, _, _, sql string, _ int) (string,
 	switch {
 	case j.readErr != nil:
 		return "", j.readErr
+	case strings.Contains(sql, "has_table_privilege"):
+		return j.readable, nil
 	case strings.Contains(sql, "GROUP BY transaction_type"):
 		j.reads++
-		return "insert\tdone\ninsert\trunning\nupdate\tdone\nupdate\trunning\n", nil
+		if j.afterRead != nil {
+			defer j.afterRead()
+		}
+		return j.states, nil
 	case strings.Contains(sql, "greatest(min(valid_from)"):
 		return "2026-01-01\n", nil
 	}
