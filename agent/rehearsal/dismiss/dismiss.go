@@ -16,12 +16,14 @@ const File = ".foreshadow-dismiss"
 
 var statementID = regexp.MustCompile(`^[0-9a-f]{12}$`)
 
+var lineEnd = regexp.MustCompile(`\r\n?|\n`)
+
 // ID returns the identifier of a statement, or of a doubt about a change, by its text.
 func ID(text string) string { return fmt.Sprintf("%.6x", sha256.Sum256([]byte(text))) }
 
 // Parse returns the statement identifiers in a text. Whitespace separates them, and # begins a comment.
 func Parse(text string) (ids []string, err error) {
-	for i, line := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
+	for i, line := range lineEnd.Split(strings.TrimPrefix(text, "\ufeff"), -1) {
 		line, _, _ = strings.Cut(line, "#")
 		for _, id := range strings.Fields(line) {
 			if !statementID.MatchString(id) {
