@@ -95,14 +95,14 @@ const (
 
 var magic = [6]byte([]byte("SSHSIG"))
 
-// maxSize limits the text of a signature. The largest RSA key needs 3 kB.
-const maxSize = 8 << 10
+// MaxSize limits the text of a signature. The largest RSA key needs 3 kB.
+const MaxSize = 8 << 10
 
 // Verify checks a signature in OpenSSH's PROTOCOL.sshsig format and returns the signing key. The caller must check who
 // owns that key.
 func Verify(armored, namespace, message string) (Key, error) {
-	if len(armored) > maxSize {
-		return Key{}, fmt.Errorf("it has %d bytes, more than %d", len(armored), maxSize)
+	if len(armored) > MaxSize {
+		return Key{}, fmt.Errorf("it has %d bytes, more than %d", len(armored), MaxSize)
 	}
 	body, begins := strings.CutPrefix(strings.Trim(armored, " \r\n"), first)
 	body, ends := strings.CutSuffix(body, last)

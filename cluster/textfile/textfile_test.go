@@ -1,6 +1,7 @@
 package textfile
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -17,6 +18,21 @@ func TestByteOrderMarkSelectsTheEncoding(t *testing.T) {
 		}
 		if got, err := Read(name); err != nil || string(got) != want {
 			t.Errorf("Read(%q) = %q, %v; want %q", content, got, err, want)
+		}
+	}
+}
+
+func TestLimitAppliesToTheConvertedText(t *testing.T) {
+	t.Parallel()
+	for content, want := range map[string]error{
+		"ab": nil, "\ufeffab": nil, "\xff\xfea\x00b\x00": nil, "abc": ErrTooLarge, "\xff\xfe\xac\x20": ErrTooLarge,
+	} {
+		name := filepath.Join(t.TempDir(), "file")
+		if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := ReadAtMost(name, 2); !errors.Is(err, want) {
+			t.Errorf("ReadAtMost(%q, 2): error = %v, want %v", content, err, want)
 		}
 	}
 }

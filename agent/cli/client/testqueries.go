@@ -1,6 +1,7 @@
 package client
 
 import (
+	"errors"
 	"maps"
 	"strings"
 
@@ -22,13 +23,13 @@ func (c testCommand) withQueries() (map[string]string, error) {
 	if c.Queries == "" {
 		return c.With, nil
 	}
-	text, err := textfile.Read(c.Queries)
-	if err != nil {
-		return nil, err
-	}
-	if len(text) > maxQueryBytes || len(quote.Literal(string(text))) > maxQueryBytes {
+	text, err := textfile.ReadAtMost(c.Queries, maxQueryBytes)
+	if errors.Is(err, textfile.ErrTooLarge) || len(quote.Literal(string(text))) > maxQueryBytes {
 		return nil, sqlerr.New(sqlerr.ProgramLimitExceeded, "%s is larger than %s", c.Queries, units.Size(maxQueryBytes)).
 			WithHint("Divide the statements among several tests.")
+	}
+	if err != nil {
+		return nil, err
 	}
 	if strings.ContainsRune(string(text), 0) {
 		return nil, sqlerr.New(sqlerr.InvalidParameterValue, "%s is not a text file", c.Queries)

@@ -260,6 +260,15 @@ func TestExportIsValidOnlyWithAllSignersKeys(t *testing.T) {
 	}
 }
 
+func TestOversizedSignatureIsRefusedByItsSize(t *testing.T) {
+	t.Parallel()
+	e := export{dir: t.TempDir(), signed: []string{"CHECKPOINT.a.sig"}, wanted: Requirements{Signers: Signers{"a": nil}}}
+	put(t, e.dir, e.signed[0], strings.Repeat("x", 8193))
+	if err := e.checkSigners(); err == nil || !strings.Contains(err.Error(), "larger than 8192 bytes") {
+		t.Errorf("error = %v, want a refusal of the file's size", err)
+	}
+}
+
 // A revoked approval is accepted, and a replaced signature is not.
 func TestVerifiersMatchSignedApprovalsToAuditLog(t *testing.T) {
 	t.Parallel()

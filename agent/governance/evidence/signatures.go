@@ -173,6 +173,9 @@ func (e *export) checkSigners() error {
 
 	signed := map[string]bool{}
 	for _, file := range e.signed {
+		if info, err := os.Stat(filepath.Join(e.dir, file)); err == nil && info.Size() > signature.MaxSize {
+			return invalid(file, "it is larger than %d bytes", signature.MaxSize)
+		}
 		text, err := e.read(file, nil)
 		if err != nil {
 			return err
