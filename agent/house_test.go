@@ -25,7 +25,7 @@ type system struct {
 // systems lists every production package. A system may use only those that are listed before it.
 var systems = []system{
 	{"shared", "", []string{
-		`agent/database/cache cluster/durable cluster/kernel cluster/pace cluster/person cluster/signature
+		`agent/database/cache cluster/durable cluster/kernel cluster/markdown cluster/pace cluster/person cluster/signature
 		cluster/textfile deploy deploy/evidence deploy/sql forecast pgwire/auth sql/ast sql/numeric sql/quote sql/result sql/sqlerr`,
 		`sql/keyform sql/references sql/types`,
 		`cluster/state forecast/series pgwire/charset sql/history sql/lexer sql/session sql/units`,

@@ -74,7 +74,8 @@ runs:
           export FORESHADOW_HTML_FILE="$reports/report.html"
           foreshadow test --markdown-file="$reports/summary.md" --junit-file="$reports/junit.xml" "$@" || status=$?
 
-          head -c 1000000 "$reports/summary.md" >>"$GITHUB_STEP_SUMMARY" # GitHub rejects more than 1 MiB
+          # GitHub rejects more than 1 MiB. The last line is removed, because a truncated code span could become a link.
+          { cat "$reports/summary.md" && echo; } | head -c 1000000 | sed '$d' >>"$GITHUB_STEP_SUMMARY"
           printf '%s\n' "reports=$reports" "junit-file=$reports/junit.xml" "markdown-file=$reports/summary.md" \
             >>"$GITHUB_OUTPUT"
         }

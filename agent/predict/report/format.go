@@ -6,7 +6,6 @@ import (
 	html "html/template"
 	"io"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 	"text/template"
@@ -15,6 +14,7 @@ import (
 
 	"foreshadow/agent/predict"
 	"foreshadow/agent/predict/findings"
+	"foreshadow/cluster/markdown"
 	"foreshadow/forecast/chart"
 	"foreshadow/sql/online"
 	"foreshadow/sql/units"
@@ -24,8 +24,8 @@ import (
 func (r *Report) Write(out io.Writer, format string) error {
 	functions := template.FuncMap{"wrap": online.Wrap, "size": units.Size[int64], "upper": strings.ToUpper,
 		"number": func(i int) int { return i + 1 }, "lines": func(text string) []string { return strings.Split(text, "\n") },
-		"date": func(t time.Time) string { return t.UTC().Format(time.DateOnly) }, "fits": fits, "escape": escape, "fence": fence,
-		"argument": findings.ShellArgument}
+		"date": func(t time.Time) string { return t.UTC().Format(time.DateOnly) }, "fits": fits, "escape": escape,
+		"codeBlock": markdown.SQLBlock, "argument": findings.ShellArgument}
 	switch format {
 	case "json":
 		encoder := json.NewEncoder(out)
@@ -106,21 +106,8 @@ func fits(script string) bool {
 	return len(lines) <= 20
 }
 
-var markup = regexp.MustCompile("[\\\\`*_\\[\\]<>|&#~!$@]")
-
 // escape makes a text literal in Markdown, on one line.
-func escape(text string) string {
-	return markup.ReplaceAllString(online.OneLine(text), `\$0`)
-}
-
-// fence returns a Markdown code fence that a script does not contain.
-func fence(script string) string {
-	marks := "```"
-	for strings.Contains(script, marks) {
-		marks += "`"
-	}
-	return marks
-}
+func escape(text string) string { return markdown.Text(online.OneLine(text)) }
 
 // SizeChart returns the chart of the size of all tables, or nil if their history is unknown.
 func (r *Report) SizeChart() *chart.Plot {

@@ -3,6 +3,7 @@ package testreport
 import (
 	"encoding/xml"
 	"errors"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -95,5 +96,20 @@ func TestMarkdownShowsTheFixOfANewStatementAsCode(t *testing.T) {
 	}
 	if want := "- it scans a\\_b\n- fix: `CREATE INDEX ON a_b (c_d);`\n"; !strings.Contains(out.String(), want) {
 		t.Errorf("report = %q, want it to contain %q", &out, want)
+	}
+}
+
+func TestMarkdownHasAddressesOnlyInCode(t *testing.T) {
+	t.Parallel()
+	const text = `"https://a.invalid/\b"`
+	r := &Report{Kind: kindRelease, Verdict: Fail, Reason: text + ". Cause: " + text + ". Next: " + text}
+	for _, phase := range []string{phaseMigration, phaseStatement, phaseQuery, phaseDetail} {
+		r.Steps = append(r.Steps, Step{Phase: phase, Statement: new("TABLE " + text), Lock: new(text), Verdict: new(Fail),
+			Detail: new("see " + text), File: text})
+	}
+
+	report := printed(t, r, "markdown")
+	if prose := regexp.MustCompile("`[^`]*`").ReplaceAllString(report, ""); strings.Contains(prose, "a.invalid") {
+		t.Errorf("report = %s, want the address only in code", report)
 	}
 }
