@@ -28,7 +28,10 @@ type loop struct {
 // observe takes the session's next statement, and the number of rows that it returned.
 func (d *loopDetector) observe(executed *entry, rows int) {
 	d.position++
-	hasEnded := func(l loop) bool { return l.parent == executed || d.position-l.position > maxCycle }
+	hasEnded := func(l loop) bool {
+		exceedsRows := l.repetitions > l.rows && !explains(l.rows, l.repetitions) // such loops would accumulate
+		return l.parent == executed || d.position-l.position > maxCycle || exceedsRows
+	}
 	for _, l := range d.loops {
 		if hasEnded(l) {
 			d.report(l)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"foreshadow/sql/lexer"
 )
@@ -14,6 +15,9 @@ type normalizer struct {
 	tokens        tokenList
 	oids          []uint32
 	hasParameters bool
+	lastSecret    func() int // see findLastSecret
+
+	inConflictTarget bool // of ON CONFLICT, whose constants repeat those of an index
 
 	out      []byte
 	template *template      // allocated separately, because it outlives the tokens
@@ -23,11 +27,22 @@ type normalizer struct {
 
 // A scope is the statement, or the inside of a pair of brackets.
 type scope struct {
-	opener   string // the word or operator before the bracket, such as a function's name
-	clause   string // the latest of clauseKeywords
-	argument int    // the number of commas so far
-	kind     scopeKind
-	resume   int // if not 0, the position at which to continue after a shortened list's first element
+	opener      string // the word or operator before the bracket, such as a function's name
+	clause      string // the latest of clauseKeywords
+	clauseStart int    // the position of that keyword
+	argument    int    // the number of commas so far
+	kind        scopeKind
+	resume      int // if not 0, the position at which to continue after a shortened list's first element
+
+	listsColumnValues bool // as in status IN (...)
+
+	// These are inherited by inner scopes.
+	isInserted, inUnknownFunction, inSortOrGroup bool
+}
+
+// sortsOrGroups reports whether the scope is part of ORDER BY or GROUP BY.
+func (s *scope) sortsOrGroups() bool {
+	return s.inSortOrGroup || s.clause == "group" || s.clause == "order"
 }
 
 type scopeKind int
@@ -49,7 +64,8 @@ var typesWithModifiers = wordSet(`varchar char character varying bpchar numeric 
 // normalize takes a query's tokens, their text, and the declared types of its parameters.
 func normalize(source string, tokens tokenList, oids []uint32) *template {
 	n := normalizer{source: source, tokens: tokens, oids: oids, hasParameters: slices.ContainsFunc(tokens, isParameter),
-		out: make([]byte, 0, len(source)), template: &template{}, scopes: []scope{{}}, slotOf: map[string]int{}}
+		out: make([]byte, 0, len(source)), template: &template{}, scopes: []scope{{}}, slotOf: map[string]int{},
+		lastSecret: sync.OnceValue(tokens.findLastSecret)}
 	for i := 0; i < len(tokens); {
 		i = n.step(i)
 	}
@@ -62,12 +78,22 @@ func (n *normalizer) scope() *scope { return &n.scopes[len(n.scopes)-1] }
 
 // step writes the token or the value at a position, and returns the next position.
 func (n *normalizer) step(i int) int {
+	token, current := n.tokens[i], n.scope()
+	if n.inConflictTarget {
+		n.inConflictTarget = !token.Is("do") && !namesSecret(token)
+	}
+
 	if v, ok := n.valueAt(i); ok {
-		n.writeValue(v)
+		if !n.isFixed(v) {
+			n.writeValue(v)
+			return v.end
+		}
+		for ; i < v.end; i++ {
+			n.writeToken(i)
+		}
 		return v.end
 	}
 
-	token, current := n.tokens[i], n.scope()
 	switch {
 	case token.Is(",") && current.resume > 0:
 		return current.resume
@@ -81,7 +107,11 @@ func (n *normalizer) step(i int) int {
 		n.scopes = n.scopes[:len(n.scopes)-1]
 	case n.beginsClause(i):
 		current.clause = token.Value
+		current.clauseStart = i
 		current.kind = expressions
+		if token.Is("conflict") && n.tokens.at(i-1).Is("on") && n.tokens.at(i+1).Is("(") {
+			n.inConflictTarget = true
+		}
 	}
 
 	n.writeToken(i)
@@ -120,6 +150,7 @@ func (n *normalizer) scopeAt(i int) scope {
 		}
 		if n.isListOfValues(i) {
 			inner.resume = n.tokens.closing(i)
+			inner.listsColumnValues = previous.Is("in") && n.followsColumn(i-1)
 		}
 	case previous.Is("values"):
 		inner.kind = untypedData
@@ -140,18 +171,30 @@ func (n *normalizer) scopeAt(i int) scope {
 	case comparisons[previous.Value] && !previous.Is("and"):
 		inner.kind = typedData
 	}
+
+	inner.isInserted = outer.isInserted || inner.kind == storedData
+	inner.inUnknownFunction = outer.inUnknownFunction || isUnknownFunction(previous)
+	inner.inSortOrGroup = outer.sortsOrGroups()
 	return inner
 }
 
-// isListOfValues reports whether the brackets at a position hold only values, possibly with casts or in rows.
+// isListOfValues reports whether the brackets at a position hold only values, possibly with casts or in rows. It stops
+// at a further list, so that nested lists are not read repeatedly.
 func (n *normalizer) isListOfValues(i int) bool {
-	inCast := false
-	for _, token := range n.tokens[i+1 : n.tokens.closing(i)] {
+	inCast, depth := false, 0
+	for _, token := range n.tokens[i:] {
 		switch {
+		case isAny(token, "(", "["):
+			depth++
+		case isAny(token, ")", "]"):
+			depth--
 		case isAny(token, "::", ","):
 			inCast = token.Is("::")
-		case token.Name() && !inCast && !isAny(token, "null", "true", "false"):
+		case isAny(token, "in", "array"), token.Name() && !inCast && !isAny(token, "null", "true", "false"):
 			return false
+		}
+		if depth == 0 {
+			break
 		}
 	}
 	return true
@@ -197,16 +240,18 @@ func (n *normalizer) writeValue(v value) {
 		n.out = append(n.out, ' ')
 	}
 	n.out = append(n.out, marker...)
+	if v.cast != "" {
+		n.out = append(n.out, "::"+v.cast...)
+	}
 
 	// An expression in GROUP BY or ORDER BY must have the same parameters as in the select list.
 	last := n.tokens[v.end-1]
 	identity := n.text(max(0, v.start-2), v.end)
-	repeatsExpression := slices.ContainsFunc(n.scopes, func(s scope) bool { return s.clause == "group" || s.clause == "order" })
 	if isParameter(last) {
 		identity = last.Value
 	}
 	index, isKnown := n.slotOf[identity]
-	if !isKnown || !isParameter(last) && !repeatsExpression {
+	if !isKnown || !isParameter(last) && !n.scope().sortsOrGroups() {
 		index = len(n.template.slots)
 		n.template.slots = append(n.template.slots, n.slotFor(v))
 	}

@@ -3,6 +3,7 @@ package recorder
 import (
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -36,16 +37,59 @@ func textOf(t *testing.T, recorded *recording) string {
 	return strings.TrimPrefix(out.String(), header)
 }
 
+// secrets matches the passwords of these tests.
+var secrets = regexp.MustCompile(`hunter2|swordfish|31337`)
+
 // Each input line of testdata/statements is a statement. The output omits the header and the blank lines.
 func TestStatementsAreNormalized(t *testing.T) {
 	t.Parallel()
 	datadriven.RunTest(t, "testdata/statements", func(t *testing.T, d *datadriven.TestData) string {
 		file := fileOf(t, strings.Split(d.Input, "\n"))
-		if strings.Contains(file, "hunter2") {
+		if secrets.MatchString(file) {
 			t.Errorf("file = %s, want no password", file)
 		}
 		return strings.TrimPrefix(strings.ReplaceAll(file, "\n\n", "\n"), "\n")
 	})
+}
+
+func TestStringsInSeveralPartsHideNoSecret(t *testing.T) {
+	t.Parallel()
+	for _, constant := range []string{"''\n'hunter2'", "'open' -- hunter2\n''", "E'open' -- hunter2\n''",
+		"U&'open' /* hunter2 */ UESCAPE '!'"} {
+		file := fileOf(t, []string{"SELECT " + constant, "SELECT $1 WHERE status = " + constant, "SELECT a -> " + constant})
+		if secrets.MatchString(file) {
+			t.Errorf("file = %s, want no password", file)
+		}
+	}
+
+	const parts = "'1' -- hunter2\n' day'"
+	if file := fileOf(t, []string{"SELECT to_char(a, " + parts + "), interval " + parts}); secrets.MatchString(file) {
+		t.Errorf("file = %s, want no comment", file)
+	}
+}
+
+// BenchmarkLongStatements must show about the same throughput for both lengths of each statement.
+func BenchmarkLongStatements(b *testing.B) {
+	for name, parts := range map[string][2]string{ // repeated before and after the middle
+		"list":         {"", ", 'k'"},
+		"brackets":     {"('k' || ", ")"},
+		"nested lists": {"a IN ('k', ", ")"},
+		"cast lists":   {"1::int IN (", ")"},
+		"arrays":       {"ARRAY['k', ", "]"},
+		"calls":        {"f('k', ", ")"},
+		"keys":         {"", " -> 'k' = 'k'"},
+		"parts":        {"'k'\n", ""},
+	} {
+		for _, count := range []int{5000, 50_000} {
+			text := "SELECT $1 WHERE a IN (" + strings.Repeat(parts[0], count) + "'k'" + strings.Repeat(parts[1], count) + ", f())"
+			b.Run(fmt.Sprint(name, "/", count), func(b *testing.B) {
+				b.SetBytes(int64(len(text)))
+				for b.Loop() {
+					newRecording().add(text, scan(text), nil)
+				}
+			})
+		}
+	}
 }
 
 func TestFileDependsNeitherOnValuesNorOnOrder(t *testing.T) {
@@ -139,6 +183,19 @@ func TestLoopsNeedAQueryWithAsManyRows(t *testing.T) {
 		if got := strings.Count(file, "-- foreshadow: repeated for each row of: SELECT a ->> 'line break' FROM p\n"); got != c.want {
 			t.Errorf("%s: got %d loops, want %d:%s", c.name, got, c.want, file)
 		}
+	}
+}
+
+func TestLoopsBeyondTheirRowsAreForgotten(t *testing.T) {
+	t.Parallel()
+	detector := loopDetector{recorded: newRecording()}
+	frequent := &entry{}
+	for range 1000 {
+		detector.observe(&entry{isSelect: true}, minRepetitions)
+		detector.observe(frequent, 1)
+	}
+	if got := len(detector.loops); got > 50 {
+		t.Errorf("got %d open loops, want at most 50", got)
 	}
 }
 

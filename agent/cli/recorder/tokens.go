@@ -10,14 +10,21 @@ import (
 // A tokenList is a statement without its comments and its semicolon.
 type tokenList []lexer.Token
 
+// scan makes one token of a string that has several parts. Its value is then its source, with quotes and comments.
 func scan(text string) tokenList {
 	tokens := make(tokenList, 0, len(text)/6)
 	for token := range lexer.Tokens(text) {
+		continuesString := token.Kind == lexer.Literal || token.Is("uescape")
 		switch {
 		case token.Kind == lexer.Comment, token.Is(";"):
-		case token.Kind == lexer.Literal && tokens.at(len(tokens)-1).Kind == lexer.Literal: // continued on a new line
-			tokens[len(tokens)-1].To = token.To
+		case continuesString && tokens.at(len(tokens)-1).Kind == lexer.Literal:
+			last := &tokens[len(tokens)-1]
+			last.To = token.To
+			last.Value = text[last.From:last.To]
 		default:
+			if source := text[token.From:token.To]; token.Kind == lexer.Literal && strings.Contains(source, "--") {
+				token.Value = source // the lexer joins the parts of an escape string itself
+			}
 			tokens = append(tokens, token)
 		}
 	}
@@ -59,6 +66,31 @@ func (l tokenList) closing(i int) int {
 	return i
 }
 
+// typeNameEnd returns the position after the name of a type, with its schema and its modifiers.
+func (l tokenList) typeNameEnd(i int) int {
+	i++
+	for l.at(i).Is(".") && l.at(i+1).Name() {
+		i += 2
+	}
+	for isAny(l.at(i), "char", "character", "varying", "precision") {
+		i++
+	}
+
+	if l.at(i).Is("(") {
+		end := i + 1
+		for l.at(end).Name() || l.at(end).Kind == lexer.Numeral || l.at(end).Is(",") {
+			end++
+		}
+		if l.at(end).Is(")") {
+			i = end + 1
+		}
+	}
+	if isAny(l.at(i), "with", "without") && l.at(i+2).Is("zone") {
+		i += 3
+	}
+	return i
+}
+
 // words returns the values of the tokens, separated by spaces.
 func (l tokenList) words() string {
 	values := make([]string, len(l))
@@ -69,6 +101,10 @@ func (l tokenList) words() string {
 }
 
 func isAny(token lexer.Token, values ...string) bool { return slices.ContainsFunc(values, token.Is) }
+
+func isConstant(token lexer.Token) bool {
+	return token.Kind == lexer.Literal || token.Kind == lexer.Numeral
+}
 
 func isParameter(token lexer.Token) bool {
 	return token.Kind == lexer.Mark && len(token.Value) > 1 && token.Value[0] == '$'
