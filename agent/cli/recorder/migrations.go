@@ -98,14 +98,14 @@ func (d *migrationDetector) finish() {
 
 func (s entrySet) moveToApplication() {
 	for e := range s {
-		e.inApplication.Store(true)
+		e.inApplication = true
 	}
 	clear(s)
 }
 
 func (s entrySet) moveToMigration() {
 	for e := range s {
-		e.inMigration.Store(true)
+		e.inMigration = true
 	}
 	clear(s)
 }

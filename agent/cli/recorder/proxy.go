@@ -1,6 +1,7 @@
 package recorder
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net"
@@ -25,6 +26,7 @@ const statisticsHint = "add --pg-stat-statements, which needs no proxy"
 type proxy struct {
 	database *testDatabase
 	recorded *recording
+	backlog  backlog // only its tasks use the recording and the sessions
 
 	sawClient, sawLogin atomic.Bool
 	dialError           atomic.Pointer[error]
@@ -78,9 +80,10 @@ func (p *proxy) listen(dir string) (net.Listener, migrator.Address, error) {
 	return listener, migrator.Address{Host: "127.0.0.1", Port: strconv.Itoa(listener.Addr().(*net.TCPAddr).Port)}, nil
 }
 
-// serve accepts clients until ctx is canceled, and then ends their sessions.
+// serve accepts clients until ctx is canceled, and then ends their sessions and completes the recording.
 func (p *proxy) serve(ctx context.Context, listener net.Listener) {
 	context.AfterFunc(ctx, func() { _ = listener.Close() })
+	defer p.backlog.wait()
 	var sessions sync.WaitGroup
 	defer sessions.Wait()
 
@@ -121,21 +124,23 @@ func (p *proxy) forward(ctx context.Context, client net.Conn) {
 	s := newSession(p.recorded, string(startup))
 	var requests sync.WaitGroup
 	requests.Go(func() {
-		forwardRequests(server, client, s)
+		p.relay(server, client, keptRequestBytes, s.requests.add)
 		closeWrite(server)
 	})
 	if err := forwardAuthenticationRequest(client, server); err == nil {
-		forwardResponses(client, server, s)
+		p.relay(client, server, keptResponseBytes, s.handleResponse)
 	}
 	client.Close()
 	server.Close()
 	requests.Wait()
 
-	s.loops.finish()
-	s.migrations.finish()
-	if s.loggedIn {
-		p.sawLogin.Store(true)
-	}
+	p.backlog.add(func() {
+		s.loops.finish()
+		s.migrations.finish()
+		if s.loggedIn {
+			p.sawLogin.Store(true)
+		}
+	})
 }
 
 // closeWrite passes on the end of the requests, and leaves it to the server to close the connection. Some drivers wait
@@ -146,28 +151,19 @@ func closeWrite(server net.Conn) {
 	}
 }
 
-// forwardRequests queues each request before it sends it, so that the response finds it.
-func forwardRequests(server, client net.Conn, s *session) {
-	scanner := messageScanner{keep: keptRequestBytes, handle: s.requests.add}
-	buffer := make([]byte, bufferBytes)
-	for {
-		n, readErr := client.Read(buffer)
-		scanner.scan(buffer[:n])
-		if _, err := server.Write(buffer[:n]); err != nil || readErr != nil {
-			return
-		}
-	}
-}
+// relay forwards one direction of a connection. It adds each message to the backlog before it sends it, so that the
+// messages of all sessions are handled after those that have caused them.
+func (p *proxy) relay(to, from net.Conn, keep func(kind byte) int, handle func(kind byte, body []byte)) {
+	scanner := messageScanner{keep: keep, handle: func(kind byte, body []byte) {
+		kept := bytes.Clone(body)
+		p.backlog.add(func() { handle(kind, kept) })
+	}}
 
-// forwardResponses sends each response before it records the statement, so that the client does not wait for that.
-func forwardResponses(client, server net.Conn, s *session) {
-	scanner := messageScanner{keep: keptResponseBytes, handle: s.handleResponse}
 	buffer := make([]byte, bufferBytes)
 	for {
-		n, readErr := server.Read(buffer)
-		_, err := client.Write(buffer[:n])
+		n, readErr := from.Read(buffer)
 		scanner.scan(buffer[:n])
-		if err != nil || readErr != nil {
+		if _, err := to.Write(buffer[:n]); err != nil || readErr != nil {
 			return
 		}
 	}

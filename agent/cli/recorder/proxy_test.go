@@ -21,11 +21,18 @@ var typesLine = regexp.MustCompile(`-- foreshadow: types .*\n`)
 // throughProxy runs a client, and returns the recording.
 func throughProxy(t testing.TB, dsn string, client func(*pgx.Conn)) *recording {
 	t.Helper()
+	p := &proxy{recorded: newRecording()}
+	p.serveClient(t, dsn, client)
+	return p.recorded
+}
+
+func (p *proxy) serveClient(t testing.TB, dsn string, client func(*pgx.Conn)) {
+	t.Helper()
 	database, err := findDatabase(dsn, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &proxy{database: database, recorded: newRecording()}
+	p.database = database
 	listener, address, err := p.listen(pgtest.Dir(t))
 	if err != nil {
 		t.Fatal(err)
@@ -43,7 +50,29 @@ func throughProxy(t testing.TB, dsn string, client func(*pgx.Conn)) *recording {
 	}
 	defer conn.Close(ctx)
 	client(conn)
-	return p.recorded
+}
+
+func TestStatementsDoNotWaitForTheRecording(t *testing.T) {
+	t.Parallel()
+	dsn := pgtest.Start(t).DSN(postgres.Superuser, "postgres")
+	p := &proxy{recorded: newRecording()}
+	resume := make(chan struct{})
+
+	p.serveClient(t, dsn, func(conn *pgx.Conn) {
+		p.backlog.add(func() { <-resume })
+		defer close(resume)
+		for _, sql := range []string{"TABLE pg_am", "TABLE pg_cast"} {
+			if _, err := conn.Exec(t.Context(), sql); err != nil {
+				t.Error(err)
+			}
+		}
+		if got := len(p.recorded.entries); got != 0 {
+			t.Errorf("got %d statements while the backlog is blocked, want none", got)
+		}
+	})
+	if got, want := textOf(t, p.recorded), "\nTABLE pg_am;\n\nTABLE pg_cast;\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }
 
 func TestProxyRecordsCompletedStatements(t *testing.T) {

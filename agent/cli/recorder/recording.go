@@ -8,8 +8,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"unicode/utf8"
 
 	"foreshadow/sql/sqlerr"
@@ -23,9 +21,8 @@ const (
 
 const header = "-- The statements of a test suite, written by foreshadow record.\n"
 
-// A recording holds the distinct statements of all sessions.
+// A recording holds the distinct statements of all sessions. It is not safe for concurrent use.
 type recording struct {
-	mu              sync.Mutex
 	entries         map[string]*entry // by the keys of their templates
 	loops           map[[2]*entry]bool
 	temporaryTables map[string]bool
@@ -41,7 +38,7 @@ type entry struct {
 	*template
 	isSelect, usesHistory, writesHistory bool
 
-	inMigration, inApplication atomic.Bool // where it has run
+	inMigration, inApplication bool // where it has run
 }
 
 func newRecording() *recording {
@@ -59,8 +56,6 @@ func (r *recording) add(text string, tokens tokenList, oids []uint32) *entry {
 	normalized := normalize(text, query, oids)
 	key := normalized.key()
 
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	if known := r.entries[key]; known != nil {
 		known.merge(normalized)
 		return known
@@ -77,9 +72,6 @@ func (r *recording) add(text string, tokens tokenList, oids []uint32) *entry {
 
 // addOther counts a statement that is left out. It takes the temporary table that the statement creates, or "".
 func (r *recording) addOther(table string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-
 	r.others++
 	if table != "" && !r.temporaryTables[table] && r.reserve(len(table)) {
 		r.temporaryTables[strings.Clone(table)] = true
@@ -88,9 +80,6 @@ func (r *recording) addOther(table string) {
 
 func (r *recording) addLoop(parent, child *entry) {
 	const loopBytes = 32
-	r.mu.Lock()
-	defer r.mu.Unlock()
-
 	if pair := [2]*entry{parent, child}; !r.loops[pair] && r.reserve(loopBytes) {
 		r.loops[pair] = true
 	}
@@ -98,16 +87,8 @@ func (r *recording) addLoop(parent, child *entry) {
 
 // countHistoryUse returns how often a pool has used a migration tool's history, including this time.
 func (r *recording) countHistoryUse(pool string) int {
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	r.historyUses[pool]++
 	return r.historyUses[pool]
-}
-
-func (r *recording) countTooLong() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.tooLong++
 }
 
 // reserve reports whether a further item is within the limits.
@@ -136,7 +117,7 @@ var lineBreaks = strings.NewReplacer("\n", " ", "\r", " ")
 
 func (r *recording) write(file io.Writer) error {
 	all := len(r.entries)
-	maps.DeleteFunc(r.entries, func(_ string, e *entry) bool { return e.inMigration.Load() && !e.inApplication.Load() })
+	maps.DeleteFunc(r.entries, func(_ string, e *entry) bool { return e.inMigration && !e.inApplication })
 	r.others += all - len(r.entries)
 
 	type block struct{ sql, types, parent string }

@@ -1,7 +1,5 @@
 package recorder
 
-import "sync"
-
 // A request is a client's message that the server has not answered yet.
 type request struct {
 	kind byte
@@ -10,14 +8,10 @@ type request struct {
 
 // A requestQueue matches responses to requests. The server answers in order, also in a pipeline.
 type requestQueue struct {
-	mu      sync.Mutex
 	pending []request
 }
 
 func (q *requestQueue) add(kind byte, body []byte) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-
 	switch kind {
 	case queryMessage, parseMessage, bindMessage, executeMessage, closeMessage, syncMessage, functionCall:
 		q.pending = append(q.pending, request{kind, string(body)})
@@ -30,9 +24,6 @@ func (q *requestQueue) add(kind byte, body []byte) {
 
 // take removes the oldest request if it is of the given kind, and returns its body.
 func (q *requestQueue) take(kind byte) (body string, ok bool) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-
 	if len(q.pending) == 0 || q.pending[0].kind != kind {
 		return "", false
 	}
@@ -41,9 +32,6 @@ func (q *requestQueue) take(kind byte) (body string, ok bool) {
 
 // skipToSync removes the requests that ReadyForQuery ends. After an error, these include the ones that were skipped.
 func (q *requestQueue) skipToSync() {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-
 	for len(q.pending) > 0 {
 		if kind := q.removeOldest().kind; kind == syncMessage || kind == queryMessage || kind == functionCall {
 			return

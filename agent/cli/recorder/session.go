@@ -6,8 +6,7 @@ import (
 	"foreshadow/sql/lexer"
 )
 
-// A session follows one connection, and records each statement when the server has completed it. Only the goroutine
-// that reads the responses may use it, except for the queue.
+// A session follows one connection, and records each statement when the server has completed it.
 type session struct {
 	recorded   *recording
 	requests   requestQueue
@@ -155,7 +154,7 @@ func (s *session) becomeReady(isOutsideTransaction bool) {
 // execute records a completed statement.
 func (s *session) execute(completed *source) {
 	if completed.isTooLong {
-		s.recorded.countTooLong()
+		s.recorded.tooLong++
 		return
 	}
 
