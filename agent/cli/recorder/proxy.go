@@ -183,5 +183,6 @@ func (p *proxy) checkUsed() error {
 	}
 	return sqlerr.New(sqlerr.ObjectNotInState, "the command did not connect through the proxy, so no file was written").
 		WithHint("If it reads the address from a .env file, export that variable. If the address is in its own settings, "+
-			"or it runs in a container, %s.", statisticsHint)
+			"or it runs in a container, %s. If it starts its own server, as with Testcontainers, "+
+			"let it use DATABASE_URL instead.", statisticsHint)
 }

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 
 	"foreshadow/agent/cli/migrator"
+	"foreshadow/agent/cli/terminal"
 	"foreshadow/cluster/durable"
 	"foreshadow/sql/sqlerr"
 )
@@ -45,6 +46,8 @@ func Run(ctx context.Context, o Options) (status int, err error) {
 		record = recordFromStatistics
 	}
 	recorded := newRecording()
+	messages := terminal.EscapeCommands(o.Command.Output)
+	defer recorded.printWarnings(messages)
 	if status, err = record(ctx, o.Command, database, recorded); err != nil {
 		return status, err
 	}
@@ -55,7 +58,7 @@ func Run(ctx context.Context, o Options) (status int, err error) {
 	if err := durable.Replace(path, 0o666, func(file *os.File) error { return recorded.write(file) }); err != nil {
 		return status, fmt.Errorf("write %s: %w", o.Output, err)
 	}
-	recorded.summarize(o.Command.Output, o.Output)
+	recorded.summarize(messages, o.Output)
 	return status, nil
 }
 

@@ -120,13 +120,20 @@ func TestSuitesAreRecordedFromStatistics(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t, "pg_stat_statements.max=100", "pg_stat_statements.track=all")
 	dsn := server.DSN(postgres.Superuser, "postgres")
-	server.CreateDatabase(t, "other")
+	for _, name := range []string{"other", "postgres_0", "postgres-1", "test_postgres_gw2", "postgres_development"} {
+		server.CreateDatabase(t, name)
+	}
 	server.Exec(t, "postgres", "CREATE SCHEMA tools; CREATE EXTENSION pg_stat_statements SCHEMA tools; TABLE pg_am; TABLE pg_cast")
 
 	for _, s := range []suite{
 		{name: "difference", dsn: dsn, status: 3, script: `psql other -c 'TABLE pg_class'; psql -c 'CREATE DATABASE worker'
 			psql worker -c "SELECT date '2030-01-01'"; psql -c 'TABLE pg_am' -c 'DO $$BEGIN PERFORM 1; END$$'; exit 3`,
 			file: "-- foreshadow: types date\nSELECT $1;\n\nTABLE pg_am;"},
+		{name: "existing workers", dsn: dsn, message: `left out: "postgres_development". If`,
+			script: `psql postgres_0 -c 'TABLE pg_am'; psql postgres-1 -c 'TABLE pg_cast'
+			psql test_postgres_gw2 -c 'TABLE pg_enum'; psql postgres_development -c 'TABLE pg_class'`,
+			file: "TABLE pg_am;\n\nTABLE pg_cast;\n\nTABLE pg_enum;"},
+		{name: "only another database", dsn: dsn, script: "psql other -c 'TABLE pg_am'", message: `left out: "other"`},
 		{name: "nothing", dsn: dsn, script: "true", message: "counted no statements"},
 		{name: "missing", dsn: server.DSN(postgres.Superuser, "other"), script: "exit 9", message: "not installed"},
 		{name: "eviction", dsn: dsn, message: "evicted", file: "TABLE pg_am;",

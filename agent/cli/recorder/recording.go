@@ -30,7 +30,8 @@ type recording struct {
 	bytes           int
 	isFull          bool
 
-	others, tooLong int // executions that are left out
+	others, tooLong int      // executions that are left out
+	warnings        []string // printed after the file is written, because printing can end the process after a hangup
 }
 
 // An entry is a distinct statement.
@@ -90,6 +91,8 @@ func (r *recording) countHistoryUse(pool string) int {
 	r.historyUses[pool]++
 	return r.historyUses[pool]
 }
+
+func (r *recording) warn(text string) { r.warnings = append(r.warnings, text) }
 
 // reserve reports whether a further item is within the limits.
 func (r *recording) reserve(bytes int) bool {
@@ -157,8 +160,13 @@ func (r *recording) write(file io.Writer) error {
 func (r *recording) summarize(out io.Writer, file string) {
 	fmt.Fprintf(out, "foreshadow: wrote %s; distinct statements: %d; left out, such as migrations and COMMIT: %d\n",
 		file, len(r.entries), r.others)
+}
+
+func (r *recording) printWarnings(out io.Writer) {
 	if r.tooLong > 0 {
-		fmt.Fprintf(out, "foreshadow: warning: statements left out because they exceed %d MB: %d\n",
-			maxStatementBytes>>20, r.tooLong)
+		r.warn(fmt.Sprintf("statements left out because they exceed %d MB: %d", maxStatementBytes>>20, r.tooLong))
+	}
+	for _, warning := range r.warnings {
+		fmt.Fprintln(out, "foreshadow: warning:", warning)
 	}
 }

@@ -5,6 +5,9 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"maps"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -21,16 +24,20 @@ var statisticsSQL string
 // These queries contain conninfo.Own, so that they are not recorded.
 const (
 	schemaSQL    = `SELECT /* foreshadow */ extnamespace::regnamespace::text FROM pg_extension WHERE extname = $1`
-	databasesSQL = `SELECT /* foreshadow */ ARRAY(SELECT oid FROM pg_database WHERE datname <> current_database())`
+	databasesSQL = `SELECT /* foreshadow */ oid, datname, current_database() FROM pg_database`
 	lossesSQL    = `SELECT /* foreshadow */ concat_ws(' ', dealloc, stats_reset) FROM {schema}.pg_stat_statements_info`
 )
 
-// A snapshot is the state of pg_stat_statements for the test database, and for the databases that the command creates.
+// workerName matches the databases of parallel workers, as Rails, Django, pytest-xdist and Laravel name them.
+const workerName = `^(test_)?%s(_test)?([-_]?(gw)?\d+)?$`
+
+// A snapshot is the state of pg_stat_statements. The test database, those of its workers and new ones are recorded.
 type snapshot struct {
-	otherDatabases []uint32
-	calls          map[string]int64 // by database, role and query
-	losses         string           // changes when entries are evicted or reset
-	hasHidden      bool             // the role may not read the statements of other roles
+	otherDatabases map[uint32]string // the names of those that are not recorded
+	usedOthers     map[string]bool   // those of them that have run statements since the earlier snapshot
+	calls          map[string]int64  // by database, role and query
+	losses         string            // changes when entries are evicted or reset
+	hasHidden      bool              // the role may not read the statements of other roles
 }
 
 // recordFromStatistics records the statements whose counters rise while the command runs.
@@ -56,12 +63,17 @@ func recordFromStatistics(ctx context.Context, command migrator.Command, db *tes
 		return status, err
 	}
 
+	if len(after.usedOthers) > 0 {
+		recorded.warn("the statements of these databases are left out: " +
+			quote.List(slices.Sorted(maps.Keys(after.usedOthers)), quote.Ident) +
+			". If the command uses them, let it create them, or omit --pg-stat-statements.")
+	}
 	if after.losses != before.losses {
-		fmt.Fprintln(command.Output, "foreshadow: warning: entries of pg_stat_statements were evicted or reset, so "+
+		recorded.warn("entries of pg_stat_statements were evicted or reset, so " +
 			"statements may be missing. Raise pg_stat_statements.max.")
 	}
 	if after.hasHidden {
-		fmt.Fprintln(command.Output, "foreshadow: warning: the statements of other roles are hidden. "+
+		recorded.warn("the statements of other roles are hidden. " +
 			"If the command uses another role, connect as that role or as a member of pg_read_all_stats.")
 	}
 	if len(recorded.entries) == 0 && recorded.others == 0 {
@@ -80,7 +92,7 @@ func readSnapshot(ctx context.Context, database *testDatabase, earlier *snapshot
 	}
 	defer conn.Close(ctx)
 
-	s := &snapshot{calls: map[string]int64{}}
+	s := &snapshot{calls: map[string]int64{}, usedOthers: map[string]bool{}}
 	if err := s.read(ctx, conn, earlier, executed); err != nil {
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "could not read pg_stat_statements: %v", err).
 			WithHint("Add pg_stat_statements to shared_preload_libraries, restart the server, and run " +
@@ -103,23 +115,43 @@ func (s *snapshot) read(ctx context.Context, conn *pgx.Conn, earlier *snapshot, 
 	}
 	if earlier != nil {
 		s.otherDatabases = earlier.otherDatabases
-	} else if err := conn.QueryRow(ctx, databasesSQL).Scan(&s.otherDatabases); err != nil {
+	} else if s.otherDatabases, err = readOtherDatabases(ctx, conn); err != nil {
 		return err
 	}
 
 	var key, text string
+	var database uint32
 	var calls int64
 	var isHidden bool
-	query := quote.Fill(statisticsSQL, quote.Fields{"schema": schema})
-	rows, _ := conn.Query(ctx, query, s.otherDatabases) // ForEachRow returns the error
-	_, err = pgx.ForEachRow(rows, []any{&key, &calls, &text, &isHidden}, func() error {
+	rows, _ := conn.Query(ctx, quote.Fill(statisticsSQL, quote.Fields{"schema": schema})) // ForEachRow returns the error
+	_, err = pgx.ForEachRow(rows, []any{&key, &database, &calls, &text, &isHidden}, func() error {
 		s.calls[key] = calls
-		s.hasHidden = s.hasHidden || isHidden
+		other, isOther := s.otherDatabases[database]
+		s.hasHidden = s.hasHidden || isHidden && !isOther
 		hasRun := earlier != nil && calls > 0 && calls != earlier.calls[key]
-		if hasRun && !isHidden && !strings.Contains(text, conninfo.Own) {
+		switch {
+		case !hasRun || isHidden || strings.Contains(text, conninfo.Own):
+		case !isOther:
 			executed(text)
+		default:
+			s.usedOthers[other] = true
 		}
 		return nil
 	})
 	return err
+}
+
+func readOtherDatabases(ctx context.Context, conn *pgx.Conn) (map[uint32]string, error) {
+	others := map[uint32]string{}
+	var oid uint32
+	var name, current string
+	rows, _ := conn.Query(ctx, databasesSQL) // ForEachRow returns the error
+	_, err := pgx.ForEachRow(rows, []any{&oid, &name, &current}, func() error {
+		isWorker, _ := regexp.MatchString(fmt.Sprintf(workerName, regexp.QuoteMeta(current)), name) // fails unless in UTF-8
+		if name != current && !isWorker {
+			others[oid] = name
+		}
+		return nil
+	})
+	return others, err
 }
