@@ -73,7 +73,7 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 		return exit
 	}
 	if err != nil {
-		fmt.Fprintf(errOut, "foreshadow: %v\n(foreshadow --help lists the commands and flags)\n", err)
+		fmt.Fprintf(terminal.EscapeCommands(errOut), "foreshadow: %v\n(foreshadow --help lists the commands and flags)\n", err)
 		return 2
 	}
 	if parsed.Selected() != nil && slices.ContainsFunc(parsed.Selected().Flags, isSetting) {

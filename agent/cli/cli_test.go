@@ -31,3 +31,16 @@ func TestStatusScreenMatchesTheManual(t *testing.T) {
 	screen := strings.NewReplacer("----\n", "", "VERSION", version).Replace(expected)
 	block(t, "../../docs/operate/monitoring.md", "status", "```\n"+screen+"```\n")
 }
+
+func TestArgumentsInMessagesAreNoCommands(t *testing.T) {
+	t.Parallel()
+	for _, args := range [][]string{
+		{"test", "--##[error]a"},
+		{"test", "host=" + t.TempDir(), "--instance=weekly", "--queries=##[error]a"},
+	} {
+		var out strings.Builder
+		if Main(args, nil, &out, &out); !strings.Contains(out.String(), "## [error]a") {
+			t.Errorf("%q: got %q, want the argument with a space", args, &out)
+		}
+	}
+}

@@ -56,6 +56,8 @@ func (c approveCommand) requestID() (id int64, isNumber bool) {
 
 // Run uses a single session, so the agent accepts the approval only for the plan that was displayed.
 func (c approveCommand) Run(ctx context.Context, t terminal.Streams) error {
+	t = t.WithEscapedErr()
+	t.Out = terminal.EscapeCommands(t.Out)
 	c.setDefaultAddress(defaultHost, defaultPort)
 	if err := c.completePassword(ctx, t); err != nil {
 		return err

@@ -96,7 +96,7 @@ func (c statusCommand) show(ctx context.Context, t terminal.Streams, settings *c
 		return c.reportUnreachable(ctx, t, settings, err)
 	}
 	if c.JSON {
-		if err := json.NewEncoder(t.Out).Encode(r); err != nil {
+		if err := printJSON(t.Out, r); err != nil {
 			return 2
 		}
 	} else {
@@ -104,9 +104,13 @@ func (c statusCommand) show(ctx context.Context, t terminal.Streams, settings *c
 		if c.Watch > 0 && colored {
 			fmt.Fprint(t.Out, "\x1b[H\x1b[2J")
 		}
-		r.print(t.Out, colored)
+		r.print(terminal.EscapeCommands(t.Out), colored)
 	}
 	return r.exitStatus()
+}
+
+func printJSON(out io.Writer, value any) error {
+	return json.NewEncoder(terminal.EscapeCommandsInJSON(out)).Encode(value)
 }
 
 // statusReport is the status of one agent or of the fleet.
@@ -142,7 +146,7 @@ func (c statusCommand) ask(ctx context.Context) (statusReport, error) {
 func (c statusCommand) reportUnreachable(ctx context.Context, t terminal.Streams, settings *config.Settings, err error) int {
 	if _, ok := errors.AsType[*pgconn.PgError](err); ok { // the agent responded with an error
 		if c.JSON {
-			_ = json.NewEncoder(t.Out).Encode(map[string]string{"error": terminal.ServerError(err).Error(), "known": ""})
+			_ = printJSON(t.Out, map[string]string{"error": terminal.ServerError(err).Error(), "known": ""})
 		}
 		terminal.PrintError(terminal.ServerError(err), t.Err)
 		return 2
@@ -169,7 +173,7 @@ func (c statusCommand) reportUnreachable(ctx context.Context, t terminal.Streams
 	}
 
 	if c.JSON {
-		_ = json.NewEncoder(t.Out).Encode(map[string]string{"error": why, "known": strings.TrimSpace(known)})
+		_ = printJSON(t.Out, map[string]string{"error": why, "known": strings.TrimSpace(known)})
 		return 2
 	}
 	fmt.Fprintf(t.Err, "foreshadow: the agent does not answer: %s\n%s", why, known)

@@ -102,6 +102,7 @@ const (
 )
 
 func (c testCommand) Run(ctx context.Context, t terminal.Streams) error {
+	t = t.WithEscapedErr() // for notices, and for the output of a migration tool
 	if err := c.checkBuild(); err != nil {
 		terminal.PrintError(err, t.Err)
 		return terminal.Failure(2)

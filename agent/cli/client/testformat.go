@@ -12,10 +12,10 @@ import (
 	"foreshadow/agent/rehearsal/testreport"
 )
 
-// printReport writes a report without the control characters that its texts may contain.
+// printReport writes a report without the control characters and CI commands that its texts may contain.
 func printReport(r *testreport.Report, out io.Writer, format string) error {
 	if format == "json" {
-		return r.Print(out, format, 0)
+		return r.Print(terminal.EscapeCommandsInJSON(out), format, 0)
 	}
 
 	var text strings.Builder
@@ -27,6 +27,10 @@ func printReport(r *testreport.Report, out io.Writer, format string) error {
 	}
 	if err != nil {
 		return err
+	}
+
+	if format != "annotations" { // these are commands, with escaped texts
+		out = terminal.EscapeCommands(out)
 	}
 	_, err = io.WriteString(out, terminal.BlankControls(text.String()))
 	return err

@@ -49,6 +49,7 @@ func (c checkCommand) Validate() error {
 
 // Run prints each finding. The exit status is 1 if capture could not run safely.
 func (c checkCommand) Run(ctx context.Context, t terminal.Streams) error {
+	t.Out = terminal.EscapeCommands(t.Out)
 	files := slices.DeleteFunc([]string{c.TLSCertFile, c.ClusterCertFile, c.ClusterCAFile},
 		func(file string) bool { return file == "" })
 	for _, finding := range login.CheckCertificates(time.Now(), files) {

@@ -27,6 +27,7 @@ func (verifyExportCommand) Help() string { return help.Text("verify-export") }
 
 // Run prints the result on one line.
 func (c verifyExportCommand) Run(ctx context.Context, t terminal.Streams) error {
+	t.Out = terminal.EscapeCommands(t.Out)
 	m, err := c.judge(ctx)
 	var unjudged *evidence.Inconclusive
 	switch {

@@ -113,8 +113,11 @@ func (c reportCommand) options() (o report.Options, within time.Duration, err er
 }
 
 func (c reportCommand) print(r *report.Report, t terminal.Streams) error {
+	if c.Fix == "" && c.Format == "json" {
+		return r.Write(terminal.EscapeCommandsInJSON(t.Out), c.Format)
+	}
 	if c.Fix == "" {
-		return r.Write(t.Out, c.Format)
+		return r.Write(terminal.EscapeCommands(t.Out), c.Format)
 	}
 
 	found, err := client.FindingsOf(r.Findings, c.Fix)

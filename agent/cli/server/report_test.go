@@ -16,6 +16,7 @@ func TestReportExitStatusFollowsFindingsAndFlags(t *testing.T) {
 	pg.Exec(t, "postgres", "CREATE DATABASE restarted")
 	pg.Exec(t, "restarted", `CREATE TABLE unused (id serial PRIMARY KEY); CREATE TABLE users (id serial PRIMARY KEY);
 		ALTER SEQUENCE users_id_seq RESTART 2140000000; CREATE SEQUENCE "Odd %s" AS integer START 2140000000`)
+	pg.Exec(t, "restarted", `CREATE SEQUENCE "##[error]" AS integer START 2140000000`)
 	dsn, restarted := pg.DSN("postgres", "postgres"), pg.DSN("postgres", "restarted")
 	for _, c := range []struct {
 		flags []string
@@ -32,6 +33,8 @@ func TestReportExitStatusFollowsFindingsAndFlags(t *testing.T) {
 		{[]string{"--fix", "t.day"}, 2, `did you mean "public.t.day"?`},
 		{[]string{"--source", restarted, "--fix", "public.users.id"}, 0, "bigint"},
 		{[]string{"--source", restarted, "--fix", "public.Odd %s"}, 0, "bigint"},
+		{[]string{"--source", restarted}, 0, "public.## [error]"},
+		{[]string{"--source", restarted, "--format", "json"}, 0, `public.##\u005berror]`},
 		{[]string{"--source", restarted, "--fix", "public.unused.id"}, 2, "no finding"},
 		{[]string{"--fail-within", "30d", "--acknowledge", "partition_range public.t.day until 2999-01-01 because it ends"},
 			0, "INFO, acknowledged"},

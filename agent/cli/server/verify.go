@@ -23,6 +23,7 @@ func (verifyCommand) Help() string { return help.Text("verify") }
 
 // Run prints each table's result as soon as it is known.
 func (c verifyCommand) Run(ctx context.Context, t terminal.Streams) error {
+	t.Out = terminal.EscapeCommands(t.Out)
 	states, err := c.verify(ctx, t)
 	switch {
 	case err != nil:

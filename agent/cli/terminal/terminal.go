@@ -41,6 +41,9 @@ func Width(stream any) int {
 
 // AreMerged reports whether standard output and standard error lead to the same file or pipe, as after 2>&1.
 func (t Streams) AreMerged() bool {
+	if escaper, ok := t.Err.(*commandEscaper); ok {
+		t.Err = escaper.out
+	}
 	out, isOutFile := t.Out.(*os.File)
 	errOut, isErrFile := t.Err.(*os.File)
 	if !isOutFile || !isErrFile || IsTerminal(out) {
@@ -68,6 +71,8 @@ func (f Failure) Error() string { return fmt.Sprintf("exit status %d", int(f)) }
 
 // PrintError prints an error and returns the exit status.
 func PrintError(err error, errOut io.Writer) int {
+	errOut = EscapeCommands(errOut)
+
 	var f Failure
 	var e *sqlerr.Error
 	switch {

@@ -208,10 +208,10 @@ func (s Step) Place() string {
 // maxAnnotations is the number of errors that GitHub shows for one step of a job.
 const maxAnnotations = 10
 
-// These escape the parts of a workflow command.
+// These escape the parts of a workflow command. A line can also contain a command of the older form ##[name].
 var (
-	annotationMessage  = strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A")
-	annotationProperty = strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A", ":", "%3A", ",", "%2C")
+	annotationMessage  = strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A", "##[", "## [")
+	annotationProperty = strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A", "##[", "## [", ":", "%3A", ",", "%2C")
 )
 
 // Annotations returns GitHub's workflow commands for the verdict, and for the other findings that have a line.
