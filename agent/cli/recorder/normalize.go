@@ -34,7 +34,7 @@ type scope struct {
 	kind        scopeKind
 	resume      int // if not 0, the position at which to continue after a shortened list's first element
 
-	listsColumnValues bool // as in status IN (...)
+	listedColumn string // the column before IN, if the brackets hold only values; see columnBefore
 
 	// These are inherited by inner scopes.
 	isInserted, inUnknownFunction, inSortOrGroup bool
@@ -150,7 +150,9 @@ func (n *normalizer) scopeAt(i int) scope {
 		}
 		if n.isListOfValues(i) {
 			inner.resume = n.tokens.closing(i)
-			inner.listsColumnValues = previous.Is("in") && n.followsColumn(i-1)
+		}
+		if inner.resume > 0 && previous.Is("in") {
+			inner.listedColumn = n.columnBefore(i - 1)
 		}
 	case previous.Is("values"):
 		inner.kind = untypedData

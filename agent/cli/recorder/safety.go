@@ -21,6 +21,10 @@ var (
 		`^(-?[\d.]+ ?(year|mon|month|week|day|hour|min|minute|sec|second)s? ?)+$`)
 	separatorForm = regexp.MustCompile(`^[^\pL\d]?$`)
 	jsonKeyForm   = regexp.MustCompile(`^([\pL_$@][\pL\d_]*([-.:/\s][\pL_][\pL\d_]*)*|\d{0,4})$`)
+
+	// The values of these columns may also have digits.
+	stateColumn = regexp.MustCompile(`(?i)(status|state|type|kind|category|priority|stage|tier)$`)
+	stateForm   = regexp.MustCompile(`^[\w .:/-]{1,32}$`)
 )
 
 // secretStems occur anywhere in the names of secrets, and secretWords between underscores.
@@ -46,7 +50,11 @@ var searchClauses = wordSet(`where group having order limit offset fetch`)
 func (n *normalizer) areSafe(v value, tokens tokenList) bool {
 	current := n.scope()
 	isInterval := n.tokens[v.start].Is("interval") || n.tokens.at(v.end).Is("::") && n.tokens.at(v.end+1).Is("interval")
-	isCompared := current.listsColumnValues || searchOperators[n.tokens.at(v.start-1).Value] && n.followsColumn(v.start-1)
+	column := current.listedColumn
+	if searchOperators[n.tokens.at(v.start-1).Value] {
+		column = n.columnBefore(v.start - 1)
+	}
+	isCompared, isState := column != "", stateColumn.MatchString(column)
 
 	isUnsafe := func(token lexer.Token) bool {
 		switch {
@@ -57,6 +65,8 @@ func (n *normalizer) areSafe(v value, tokens tokenList) bool {
 		case current.isInserted, mayContainComment(token):
 			return true
 		case isInterval && current.resume == 0, n.inConflictTarget, separatorForm.MatchString(token.Value):
+			return false
+		case isState && stateForm.MatchString(token.Value):
 			return false
 		}
 		hasSafePlace := isCompared || !current.inUnknownFunction && !n.mayReachSecret()
@@ -83,9 +93,9 @@ func isJSONKey(text string) bool {
 	return true
 }
 
-// followsColumn reports whether the left operand of the operator at a position is only a column, possibly with casts
-// and JSON keys, and names no secret.
-func (n *normalizer) followsColumn(operator int) bool {
+// columnBefore returns the column that is the left operand of the operator at a position, possibly with casts and JSON
+// keys. It returns "" for any other operand, and for one that names a secret.
+func (n *normalizer) columnBefore(operator int) string {
 	i := operator - 1
 	if n.tokens.at(i).Is("not") {
 		i--
@@ -93,15 +103,18 @@ func (n *normalizer) followsColumn(operator int) bool {
 	for !namesSecret(n.tokens.at(i)) && (n.tokens.at(i-1).Is("::") || jsonOperators[n.tokens.at(i-1).Value]) {
 		i -= 2
 	}
-	if !n.tokens.at(i).Name() || namesSecret(n.tokens.at(i)) {
-		return false
+	column := n.tokens.at(i)
+	if !column.Name() || namesSecret(column) {
+		return ""
 	}
 
 	for n.tokens.at(i - 1).Is(".") {
 		i -= 2
 	}
-	before := n.tokens.at(i - 1)
-	return isAny(before, "(", ",", "set") || beforeValue[before.Value]
+	if before := n.tokens.at(i - 1); !isAny(before, "(", ",", "set") && !beforeValue[before.Value] {
+		return ""
+	}
+	return column.Value
 }
 
 // mayReachSecret reports whether the current position may be inserted, or related to a name such as password. Without
