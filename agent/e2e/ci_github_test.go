@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"cmp"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -23,6 +24,8 @@ func checkGitHubAction(t *testing.T, r ciRunner) {
 		return result
 	})
 
+	checkLongSummary(t, r)
+
 	const branch = "-fix/$(echo)`echo`';\"##[error]&ü"
 	for name, wantName := range map[string]string{"": "pr-42-7", branch: branch} {
 		result, url := r.runAction(t, map[string]string{"operation": "copy", "name": name})
@@ -43,6 +46,23 @@ func checkGitHubAction(t *testing.T, r ciRunner) {
 		if result, url := r.runAction(t, inputs); result.status == 0 || url != "" || workflowCommands(t, result.log) != nil {
 			t.Errorf("job with %q = %+v and URL %q, want only a failure", inputs, result, url)
 		}
+	}
+}
+
+// checkLongSummary replaces the client with a script whose report exceeds GitHub's limit.
+func checkLongSummary(t *testing.T, r ciRunner) {
+	t.Helper()
+	const line = "a `https://a.invalid`\n"
+	dir := t.TempDir()
+	script := "#!/bin/sh\nyes '" + strings.TrimSpace(line) + `' | head -n 50000 >"${2#*=}"`
+	if err := os.WriteFile(filepath.Join(dir, "foreshadow"), []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+
+	r.path = dir + ":" + r.path
+	result, _ := r.runAction(t, nil)
+	if want := strings.Repeat(line, 1_000_000/len(line)); result.summary != want {
+		t.Errorf("the summary has %d bytes, want %d in whole lines", len(result.summary), len(want))
 	}
 }
 

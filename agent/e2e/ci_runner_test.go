@@ -87,6 +87,10 @@ func (r ciRunner) checkVerdicts(t *testing.T, runJob func(arguments, command, qu
 			t.Errorf("job = %#v, want no control characters", got)
 		}
 
+		if c.command != "" && !strings.Contains(got.log, "/**/::error::a") {
+			t.Errorf("log = %q, want the tool's output without its workflow command", got.log)
+		}
+
 		var junit struct {
 			Failures []string `xml:"testsuite>testcase>failure"`
 		}
