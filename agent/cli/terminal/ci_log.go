@@ -1,6 +1,7 @@
 package terminal
 
 import (
+	"bytes"
 	"io"
 	"sync"
 	"unicode"
@@ -18,18 +19,20 @@ func EscapeCommandsInJSON(out io.Writer) io.Writer {
 	return &commandEscaper{out: out, bracket: `\u005b`}
 }
 
-// WithEscapedErr returns streams whose standard error passes through EscapeCommands, unless it is a terminal.
+// WithEscapedErr returns streams whose standard error passes through EscapeCommands, unless it is a terminal. A
+// migration tool writes there, and may still ask GitHub to hide a secret, which would otherwise be printed.
 func (t Streams) WithEscapedErr() Streams {
 	if !IsTerminal(t.Err) {
-		t.Err = EscapeCommands(t.Err)
+		t.Err = &commandEscaper{out: t.Err, bracket: " [", allowsMask: true}
 	}
 	return t
 }
 
 // A commandEscaper holds back nothing, and also finds a command that is divided among several writes.
 type commandEscaper struct {
-	out     io.Writer
-	bracket string // replaces the bracket of a command
+	out        io.Writer
+	bracket    string // replaces the bracket of a command
+	allowsMask bool
 
 	mu          sync.Mutex
 	previous    byte
@@ -44,8 +47,9 @@ func (e *commandEscaper) Write(text []byte) (int, error) {
 	escaped := make([]byte, 0, len(text))
 	for i, c := range text {
 		mayPrecedeColon := i+1 == len(text) || text[i+1] == ':'
+		isMask := e.allowsMask && bytes.HasPrefix(text[i:], []byte("::add-mask::"))
 		switch {
-		case c == ':' && mayPrecedeColon && !e.lineHasText:
+		case c == ':' && mayPrecedeColon && !e.lineHasText && !isMask:
 			escaped = append(escaped, "/**/:"...)
 		case c == '[' && e.hashes >= 2:
 			escaped = append(escaped, e.bracket...)

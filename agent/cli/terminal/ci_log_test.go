@@ -3,6 +3,7 @@ package terminal
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -63,5 +64,14 @@ func TestEscapedStreamsAreStillMerged(t *testing.T) {
 	defer file.Close()
 	if !(Streams{Out: file, Err: file}).WithEscapedErr().AreMerged() {
 		t.Error("AreMerged() = false, want true")
+	}
+}
+
+func TestMigrationToolCanStillHideASecret(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	fmt.Fprint(Streams{Err: &out}.WithEscapedErr().Err, "::add-mask::secret\n::error::text\n")
+	if got, want := out.String(), "::add-mask::secret\n/**/::error::text\n"; got != want {
+		t.Errorf("output = %q, want %q", got, want)
 	}
 }
