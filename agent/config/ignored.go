@@ -15,6 +15,9 @@ import (
 var safeguards = []string{"source-exclude", "source-paused", "instances-masking", "instances-require-activation",
 	"client-ca-file"}
 
+// unguarded lists the values that turn a safeguard off, so that ignoring them exposes nothing.
+var unguarded = []string{"", "false", "off", "rules"}
+
 func isWithinSafeguard(flag string) bool {
 	return slices.ContainsFunc(safeguards, func(name string) bool { return strings.HasPrefix(flag, name+"-") })
 }
@@ -47,7 +50,7 @@ func (f *Resolver) ignoreDocuments(decoder *yaml.Decoder, name string) error {
 			_ = ignored.add("", tree) // a repeated key has no effect either
 		}
 		for _, flag := range safeguards {
-			if value, isSet := ignored.values[flag]; isSet && value != f.values[flag] {
+			if value := ignored.values[flag]; value != f.values[flag] && !slices.Contains(unguarded, strings.ToLower(value)) {
 				return fmt.Errorf("%s would have no effect in the YAML document that begins in line %d of %s; move it into "+
 					"the first document of the first settings file", Key(flag), document.Line, name)
 			}

@@ -32,6 +32,7 @@ func TestReleasedInputsKeepTheirExitStatus(t *testing.T) {
 	environment := append(ciLogin(d), "PGUSER=alice", "FORESHADOW_SOURCE_SLOT=unused",
 		"FORESHADOW_SOURCE_DSN="+d.onPrimary(t).Config().ConnString())
 
+	var unreviewed []string
 	datadriven.RunTest(t, "testdata/released.inputs", func(t *testing.T, data *datadriven.TestData) string {
 		dir := t.TempDir()
 		fields := writeReleasedInput(t, dir, data.Input)
@@ -54,10 +55,13 @@ func TestReleasedInputsKeepTheirExitStatus(t *testing.T) {
 			}
 		}
 		if differs := len(lines) > 1; differs != (fields["corrected"] != "") {
-			t.Errorf("%s: results %q; an input needs a reason if, and only if, a release ends differently", data.Pos, lines)
+			unreviewed = append(unreviewed, data.Pos)
 		}
 		return strings.Join(lines, "\n")
 	})
+	if len(unreviewed) > 0 {
+		t.Errorf("an input needs a reason if, and only if, a release ends differently: %q", unreviewed)
+	}
 }
 
 const releasedHistoryTables = "_prisma_migrations, flyway_schema_history, goose_db_version, schema_migrations"

@@ -11,6 +11,7 @@ var bun = &tool{
 	marks: func(f *file) bool {
 		return strings.HasSuffix(f.path, bunTransactional) || bunSplit.MatchString(f.content)
 	},
+	layout:        recursive,
 	identify:      identifyGolangMigrate,
 	compare:       byVersion,
 	parse:         parseBun,

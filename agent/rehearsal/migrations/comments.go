@@ -50,7 +50,7 @@ func (r *reader) handleDownSection(u *unit) error {
 		}
 
 		offset := findComment(query, downHeading)
-		if offset < 0 {
+		if offset < 0 || endsInTransaction(query[:offset]) { // as with -- ROLLBACK; before a COMMIT
 			continue
 		}
 		place := fmt.Sprintf("%s:%d", u.source.relative, u.lineOf(i, offset))
@@ -62,6 +62,15 @@ func (r *reader) handleDownSection(u *unit) error {
 		}
 	}
 	return nil
+}
+
+func endsInTransaction(text string) (isOpen bool) {
+	for _, p := range splitQuery(text) {
+		if control := lexer.TransactionControl(p.statement); control == lexer.Begins || control == lexer.Ends {
+			isOpen = control == lexer.Begins
+		}
+	}
+	return isOpen
 }
 
 func refuseDownSection(place string) error {

@@ -23,6 +23,7 @@ var dbmate = &tool{
 var (
 	dbmateName   = regexp.MustCompile(`^(\d+).*\.sql$`)
 	dbmateMarker = regexp.MustCompile(`(?m)^--[ \t]*migrate:(up|down)([ \t\r].*)?$`)
+	dbmateDown   = regexp.MustCompile(`(?i)migrate\W*down`) // also misspelled
 	lineComments = regexp.MustCompile(`(?m)^\s*--.*$`)
 )
 
@@ -35,10 +36,16 @@ func identifyDbmate(f *file) *migration {
 }
 
 // parseDbmate returns the up section. dbmate accepts several, but then fails to record the file's version twice.
-func parseDbmate(_ *reader, m *migration, text string) ([]unit, error) {
+func parseDbmate(r *reader, m *migration, text string) ([]unit, error) {
 	markers := dbmateMarker.FindAllStringSubmatchIndex(text, -1)
 	direction := func(marker []int) string { return text[marker[2]:marker[3]] }
-	if len(markers) != 2 || direction(markers[0]) != "up" || direction(markers[1]) != "down" {
+	end := len(text)
+	switch {
+	case len(markers) == 2 && direction(markers[0]) == "up" && direction(markers[1]) == "down":
+		end = markers[1][0]
+	case len(markers) == 1 && direction(markers[0]) == "up" && !dbmateDown.MatchString(text):
+		r.assume("deployments use dbmate 1; later versions refuse %s, because it lacks -- migrate:down", m.name)
+	default:
 		return nil, refuse(m.path, "dbmate needs one up section that is followed by one down section",
 			"Write the lines -- migrate:up and -- migrate:down, in lower case and without indentation.")
 	}
@@ -51,6 +58,6 @@ func parseDbmate(_ *reader, m *migration, text string) ([]unit, error) {
 	}
 
 	isBare := slices.Contains(strings.Fields(text[up[3]:up[1]]), "transaction:false")
-	return []unit{{queries: []string{text[up[0]:markers[1][0]]}, line: strings.Count(head, "\n"), comments: ownComments(head),
+	return []unit{{queries: []string{text[up[0]:end]}, line: strings.Count(head, "\n"), comments: ownComments(head),
 		transaction: !isBare, forbidsTransaction: isBare}}, nil
 }

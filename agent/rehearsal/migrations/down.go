@@ -30,11 +30,13 @@ var (
 // downFiles decides by their names which files are down migrations.
 type downFiles struct {
 	names, versions, directories map[string]bool // of the files that may be counterparts
+	hasChangelog                 bool            // one of Liquibase is among the files
 }
 
 func newDownFiles(files []*file) downFiles {
 	d := downFiles{names: map[string]bool{}, versions: map[string]bool{}, directories: map[string]bool{}}
 	for _, f := range files {
+		d.hasChangelog = d.hasChangelog || isChangelog(f)
 		if !f.isSQL() {
 			continue
 		}

@@ -1,6 +1,7 @@
 package migrations
 
 import (
+	"cmp"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -121,7 +122,7 @@ func arrangeDrizzle(r *reader, files []*migration) (all []*migration, err error)
 }
 
 // orderByJournal returns the files in the order of the journal, with its times as their keys. Those that it does not
-// list come last.
+// list are placed by their names.
 func (r *reader) orderByJournal(path string, files []*migration) (ordered []*migration, err error) {
 	if !exists(path) {
 		for _, m := range files {
@@ -166,8 +167,14 @@ func (r *reader) orderByJournal(path string, files []*migration) (ordered []*mig
 		} else {
 			r.ignore(m, drizzleJournal+" does not list it")
 		}
+
+		position := len(ordered)
+		for position > 0 && byName(ordered[position-1], m) > 0 {
+			position--
+		}
+		ordered = slices.Insert(ordered, position, m)
 	}
-	return append(ordered, unlisted...), nil
+	return ordered, nil
 }
 
 // keyDrizzleEntries gives the entries the keys of Drizzle 1, which are names. It finds the name of an older entry by its
@@ -177,23 +184,25 @@ func (r *reader) keyDrizzleEntries(entries []ledger.Entry, all []*migration) []l
 		return entries
 	}
 
+	const timeLayout = "20060102150405"
+	byTime := map[string][]string{}
+	byChecksum := map[string]string{}
+	for _, m := range slices.Backward(all) {
+		prefix := m.key[:min(len(m.key), len(timeLayout))]
+		byTime[prefix] = append(byTime[prefix], m.key)
+		for _, checksum := range sha256Checksums(m.content) {
+			byChecksum[checksum] = m.key
+		}
+	}
+
 	keyed := slices.Clone(entries)
 	for i, e := range entries {
-		if e.Name != "" {
-			keyed[i].Key = e.Name
-			continue
-		}
-
 		milliseconds, _ := strconv.ParseInt(e.Key, 10, 64) // an entry without a time can still match by its checksum
-		prefix := time.UnixMilli(milliseconds).UTC().Format("20060102150405")
-		candidates := slices.DeleteFunc(slices.Clone(all), func(m *migration) bool { return !strings.HasPrefix(m.key, prefix) })
-		if len(candidates) != 1 {
-			candidates = slices.DeleteFunc(slices.Clone(all), func(m *migration) bool {
-				return !slices.Contains(sha256Checksums(m.content), e.Checksum)
-			})
-		}
-		if len(candidates) > 0 {
-			keyed[i].Key = candidates[0].key
+		sameTime := byTime[time.UnixMilli(milliseconds).UTC().Format(timeLayout)]
+		if e.Name == "" && len(sameTime) == 1 {
+			keyed[i].Key = sameTime[0]
+		} else {
+			keyed[i].Key = cmp.Or(e.Name, byChecksum[e.Checksum], e.Key)
 		}
 	}
 	return keyed
@@ -210,7 +219,8 @@ func (r *reader) selectFromJournal(h *history, all, unrecorded []*migration) (pe
 		}
 		checksums[entries[0].Checksum] = true
 	}
-	firstRecorded := slices.IndexFunc(all, func(m *migration) bool { return len(h.entries[m.key]) > 0 })
+	isRecorded := func(m *migration) bool { return len(h.entries[m.key]) > 0 }
+	firstRecorded := slices.IndexFunc(all, isRecorded)
 
 	for _, m := range unrecorded {
 		isListed := m.key != m.base()
@@ -221,6 +231,9 @@ func (r *reader) selectFromJournal(h *history, all, unrecorded []*migration) (pe
 			r.skip(m.name, "recorded in "+h.table.String())
 		case slices.Index(all, m) < firstRecorded: // the history began on an existing database
 			r.skip(m.name, "precedes the first entry of "+h.table.String())
+		case slices.ContainsFunc(all[slices.Index(all, m):], isRecorded): // earlier deployments have passed over it
+			r.skip(m.name, "older than an entry of "+h.table.String())
+			r.assume("%s need not reach production: %s lacks it, and Drizzle will never run it", m.name, h.table)
 		default:
 			return nil, sqlerr.New(sqlerr.ObjectNotInState, "%s: Drizzle would never run this migration, because %s has a "+
 				"newer one", m.path, h.table).

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/text/encoding/htmlindex"
+
 	"foreshadow/agent/postgres/ledger"
 	"foreshadow/sql/lexer"
 )
@@ -51,7 +53,12 @@ func verifyFlyway(r *reader, m *migration, e ledger.Entry) (state, error) {
 	if err != nil {
 		return 0, err
 	}
-	result := compareChecksum(e, flywayChecksum(text))
+	checksums := []string{flywayChecksum(text)}
+	if encoding, err := htmlindex.Get(r.flywaySetting("encoding")); err == nil {
+		decoded, _ := encoding.NewDecoder().String(m.content) // an invalid file has no matching checksum
+		checksums = append(checksums, flywayChecksum(decoded))
+	}
+	result := compareChecksum(e, checksums...)
 
 	if m.version != nil {
 		shortened, isShortened := strings.CutSuffix(e.Name, "...")

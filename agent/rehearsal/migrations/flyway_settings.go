@@ -2,12 +2,16 @@ package migrations
 
 import (
 	"cmp"
+	"io/fs"
 	"maps"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"foreshadow/cluster/textfile"
 )
 
 // unappliedFlywaySettings lists the settings that can change what Flyway runs, but that a test does not apply, with
@@ -20,7 +24,7 @@ var unappliedFlywaySettings = map[string]string{"sqlMigrationPrefix": "V", "repe
 
 func openFlyway(r *reader) error {
 	directories := r.settingsDirectories()
-	r.settings = flywaySettingsOfFramework(r.readSettings(directories, "application.yaml", "application.yml", "application.properties"))
+	r.settings = r.flywaySettingsOfFramework(r.readSettings(directories, "application.yaml", "application.yml", "application.properties"))
 	maps.Copy(r.settings, r.readSettings(directories, "conf/flyway.conf", "flyway.conf", "flyway.toml", "flyway.user.toml"))
 	r.isGuess = r.isGuess && len(r.settings) == 0
 
@@ -36,23 +40,45 @@ func openFlyway(r *reader) error {
 	r.historySchema = r.searchSchema
 	r.historyName = cmp.Or(r.flywaySetting("table"), r.historyName)
 	r.runsAtOnce = r.flywayHas("group", "true")
-	r.ignoresChanges = r.flywayHas("validateOnMigrate", "false")
+	r.ignoresChanges = r.flywayHas("validateOnMigrate", "false") || mayTurnOffValidation(directories)
 	r.OutOfOrder = r.OutOfOrder || r.flywayHas("outOfOrder", "true")
 	r.forbidsOutOfOrder = r.flywayHas("outOfOrder", "false") && !r.ignoresChanges
-	return nil
+	return r.followFlywayLocations()
+}
+
+var validationOff = regexp.MustCompile(`(?i)validate.?on.?migrate\W+false`)
+
+// mayTurnOffValidation reports whether a profile or a build file lets Flyway accept edited migrations.
+func mayTurnOffValidation(directories []string) bool {
+	for _, directory := range directories {
+		for _, pattern := range []string{"application*", "pom.xml", "build.gradle*"} {
+			names, _ := fs.Glob(os.DirFS(directory), pattern) // the patterns are valid
+			for _, name := range names {
+				if text, _ := textfile.Read(filepath.Join(directory, name)); validationOff.Match(text) {
+					return true
+				}
+			}
+		}
+	}
+	return false
 }
 
 // frameworkKey matches the key of a setting in Spring Boot, Quarkus or Micronaut.
 var frameworkKey = regexp.MustCompile(`^(?:spring\.flyway|quarkus\.flyway|flyway\.datasources\.default)\.(placeholders\.)?(.*)`)
 
-// flywaySettingsOfFramework returns the settings for Flyway under its own keys. It omits values that the framework
-// takes from elsewhere, such as ${DB_SCHEMA}.
-func flywaySettingsOfFramework(all map[string]string) map[string]string {
+// flywaySettingsOfFramework returns the settings for Flyway under its own keys. It omits those that refer to an unknown
+// value.
+func (r *reader) flywaySettingsOfFramework(all map[string]string) map[string]string {
 	settings := map[string]string{}
-	for key, value := range all {
+	for _, key := range slices.Sorted(maps.Keys(all)) {
 		match := frameworkKey.FindStringSubmatch(key)
+		value := expandReferences(all[key], all)
 		switch {
-		case match == nil || strings.Contains(value, "${"):
+		case match == nil:
+		case strings.Contains(value, "${"):
+			if strings.Contains(key, "schema") {
+				r.assume("Flyway uses the default search path, because %s is %s, which has no value here; set FLYWAY_SCHEMAS", key, value)
+			}
 		case match[1] != "":
 			settings["flyway.placeholders."+match[2]] = value
 		default:
@@ -60,6 +86,21 @@ func flywaySettingsOfFramework(all map[string]string) map[string]string {
 		}
 	}
 	return settings
+}
+
+// reference matches ${name} and ${name:default}, unless they contain another one.
+var reference = regexp.MustCompile(`\$\{([^{}:]+)(:[^{}]*)?\}`)
+
+// expandReferences replaces references to variables and to other settings, as the frameworks do.
+func expandReferences(value string, settings map[string]string) string {
+	const maxDepth = 5
+	for range maxDepth {
+		value = reference.ReplaceAllStringFunc(value, func(written string) string {
+			match := reference.FindStringSubmatch(written)
+			return cmp.Or(os.Getenv(match[1]), settings[strings.ToLower(match[1])], strings.TrimPrefix(match[2], ":"), written)
+		})
+	}
+	return value
 }
 
 var wordBoundary = regexp.MustCompile(`([a-z])\.?([A-Z])|\.`)

@@ -56,10 +56,10 @@ func (r *reader) findHistory(all []*migration) (*history, error) {
 	}
 
 	expected := slices.Concat(inPath, named)
-	if len(expected) == 1 {
+	if len(expected) == 1 && !r.isFallback {
 		return r.readHistory(expected[0], all)
 	}
-	if len(inPath) == 1 { // that table may belong to another tool or service
+	if len(inPath) == 1 && len(named) > 0 { // that table may belong to another tool or service
 		if fitting := r.readFittingHistories(expected, all); len(fitting) > 0 {
 			return fitting[0], nil
 		}
@@ -74,7 +74,9 @@ func (r *reader) findHistory(all []*migration) (*history, error) {
 		r.lacksHistory = len(tables) == 0
 		return nil, r.noSingleHistory(names, tables, len(fitting))
 	}
-	r.assume("%s is the history table, because no other one fits these migrations", fitting[0].table)
+	if len(expected) != 1 {
+		r.assume("%s is the history table, because no other one fits these migrations", fitting[0].table)
+	}
 	if r.tool != plain && r.tool.historySchema == "" {
 		r.searchSchema = fitting[0].table.Schema // these tools keep their table in the first schema of their search path
 	}

@@ -135,6 +135,7 @@ type reader struct {
 	searchSchema  string // the one that the tool puts first in the search path
 
 	isGuess           bool // only the names of the files suggest the tool
+	isFallback        bool // the files are read as plain ones, because the tool that they suggest would fail
 	lacksHistory      bool // the instance has no table with the name of the tool's history
 	hasJournal        bool // Drizzle's journal selects the migrations
 	isOrderUncertain  bool // the tool may sort by characters or by numbers
@@ -154,7 +155,7 @@ func Read(o Options) (*Plan, error) {
 
 	// Other tools and scripts use the same names, and may accept what this tool does not.
 	o.Tool = plain.name
-	asPlain := &reader{Options: o, plan: &Plan{}}
+	asPlain := &reader{Options: o, plan: &Plan{}, isFallback: true}
 	asPlain.assume("these are plain files: their names suggest %s, but the instance does not confirm that, and with "+
 		"--tool %[1]s the test stops (%s)", r.tool.name, strings.ReplaceAll(sqlerr.From(err).Message, r.Path+string(filepath.Separator), ""))
 	if plan, plainErr := asPlain.read(); plainErr == nil {

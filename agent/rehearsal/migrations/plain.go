@@ -36,12 +36,20 @@ func identifyPlain(f *file) *migration {
 			name = directory
 		}
 	}
-	v := parseVersion(name)
+	v := plainVersion(name)
 	return &migration{key: cmp.Or(v.String(), name), version: v, aliases: []string{name, strings.TrimSuffix(name, ".sql")}}
 }
 
+// plainVersion also reads the version of Refinery's U1__a.sql.
+func plainVersion(name string) version {
+	if flywayUndo.MatchString(name) {
+		return parseVersion("V" + name[1:])
+	}
+	return parseVersion(name)
+}
+
 func comparePlain(a, b *migration) int {
-	return cmp.Or(parseVersion(a.relative).compare(parseVersion(b.relative)), compareNaturally(a.relative, b.relative))
+	return cmp.Or(plainVersion(a.relative).compare(plainVersion(b.relative)), compareNaturally(a.relative, b.relative))
 }
 
 // noTransaction matches the directives of tools that have no other mark, such as tern and yoyo.

@@ -74,11 +74,12 @@ var (
 	prismaRejects = regexp.MustCompile(`^(do|reindex|cluster|set constraints|alter sequence|drop index concurrently|` +
 		`alter index if|create statistics) `)
 	// prismaAccepts matches the kinds that both parse, unless they have a clause of prismaMayReject.
-	prismaAccepts = regexp.MustCompile(`^(select|insert|update|delete|with|truncate|begin|commit|set|reset|grant|` +
+	prismaAccepts = regexp.MustCompile(`^(select|insert|update|delete|with|truncate|begin|commit|set|reset|grant|revoke|analyze|` +
 		`alter (table|type|index)|comment on (table|column)|` +
-		`(create|drop)( or replace| unique)? (table|index|view|type|schema|extension|sequence|function|trigger|policy)) `)
+		`(create|drop)( or replace| unique| materialized)? (table|index|view|type|schema|extension|sequence|function|trigger|policy)) `)
 	prismaMayReject = regexp.MustCompile(` ((unique|key) using index|exclude|set (schema|statistics|storage|tablespace)|` +
-		`(attach|detach) partition|\( like|no inherit|atomic) `)
+		`(attach|detach) partition|\( like|no inherit|atomic|setof|collate|increment|alter constraint|identity|include|on only|` +
+		`(re)?set \() `)
 )
 
 func parsePrisma(r *reader, m *migration, text string) ([]unit, error) {
@@ -89,6 +90,7 @@ func parsePrisma(r *reader, m *migration, text string) ([]unit, error) {
 	}
 
 	isCertain := true
+	needsSplitting := false
 	for _, p := range pieces {
 		outline := lexer.Outline(p.statement)
 		if prismaRejects.MatchString(outline) {
@@ -96,8 +98,13 @@ func parsePrisma(r *reader, m *migration, text string) ([]unit, error) {
 			return []unit{u}, nil
 		}
 		isCertain = isCertain && prismaAccepts.MatchString(outline) && !prismaMayReject.MatchString(outline)
+		needsSplitting = needsSplitting || lexer.RunsAlone(p.statement)
 	}
 
+	if !isCertain && needsSplitting { // as one query, the file ends with an error, which its author would have seen
+		r.assume("Prisma can parse %s; otherwise it sends the file as one query, which fails", m.name)
+		isCertain = true
+	}
 	u.byStatement = isCertain || !r.inDoubt("Prisma can parse "+m.name, "Prisma cannot parse "+m.name+", and sends it as one query")
 	return []unit{u}, nil
 }

@@ -19,6 +19,9 @@ func (r *reader) chooseTool() (err error) {
 	} else {
 		err = r.parseToolOption()
 	}
+	if r.isFallback {
+		origin = "no other fits"
+	}
 	if err != nil {
 		return err
 	}

@@ -69,6 +69,9 @@ func (r *reader) listMigrations() (all []*migration, err error) {
 		case r.tool == flyway && callbackEvent(f) != "": // addFlywayCallbacks runs it
 		case f.isSQL():
 			r.skip(f.relative, "ignored by "+r.tool.name)
+			if r.isGuess && r.tool.runs(f) && r.isOutOfReach(f) {
+				r.assume("%s is not meant to be deployed; %s does not read it, and it was not tested", path.Dir(f.relative), r.tool.name)
+			}
 		}
 	}
 
@@ -93,7 +96,7 @@ func (r *reader) identify(f *file) *migration {
 		return nil
 	case r.tool.layout == recursive || r.tool.home(f) == r.root:
 		return m
-	case r.isInSubdirectory(f) || m.isMisnamed || m.version == nil:
+	case r.isOutOfReach(f) || m.isMisnamed || m.version == nil:
 		return nil
 	}
 
@@ -102,7 +105,12 @@ func (r *reader) identify(f *file) *migration {
 	return m
 }
 
-func (r *reader) isInSubdirectory(f *file) bool {
+// isOutOfReach reports whether a file is in a directory that no run of the tool is likely to read: one below its own,
+// or one beside supabase/migrations, whose place is fixed.
+func (r *reader) isOutOfReach(f *file) bool {
+	if r.tool == supabase && isSupabaseDirectory(r.root) {
+		return f.directory() != r.root
+	}
 	return r.tool.layout != recursive && strings.HasPrefix(r.tool.home(f), r.root+string(filepath.Separator))
 }
 
@@ -110,10 +118,12 @@ func (r *reader) isInSubdirectory(f *file) bool {
 // does not take it for a migration.
 func (r *reader) skipsDownFile(f *file, m *migration, downs downFiles) bool {
 	switch {
+	case r.isSingle && !strings.HasSuffix(f.base(), "down.sql"): // the user has chosen it
+		return false
 	case m == nil || r.tool == plain:
 		return true
 	case r.tool == liquibase: // a changelog decides, but one outside the directory is unlikely to include the file
-		return r.topmost(isChangelog) == nil && !isFormattedSQL(f)
+		return !downs.hasChangelog && !isFormattedSQL(f)
 	}
 	return strings.HasSuffix(f.path, ".down.sql") && downs.hasCounterpart(f)
 }
@@ -124,7 +134,7 @@ func (r *reader) strayMigration(f *file) *migration {
 	if r.isSingle { // the user has chosen it, whatever its name
 		return &migration{key: f.base()}
 	}
-	if r.isInSubdirectory(f) {
+	if r.isOutOfReach(f) {
 		return nil
 	}
 

@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/BurntSushi/toml"
@@ -16,13 +18,23 @@ import (
 )
 
 // settingsDirectories returns where a tool's settings are searched, in increasing precedence. Tools read the working
-// directory, but that of a deployment may be the directory of the migrations or one of the two above it.
+// directory, but that of a deployment may be the directory of the migrations or one above it in the repository.
 func (r *reader) settingsDirectories() []string {
-	parent := filepath.Dir(r.Path)
+	const maxLevels = 7 // as from src/main/resources/db/migration/postgresql to its project
+	directory := r.Path
 	if r.isSingle {
-		return []string{filepath.Dir(parent), parent, "."}
+		directory = filepath.Dir(directory)
 	}
-	return []string{filepath.Dir(parent), parent, r.Path, "."}
+
+	directories := []string{directory, "."}
+	for range maxLevels {
+		if exists(filepath.Join(directory, ".git")) || directory == filepath.Dir(directory) {
+			break
+		}
+		directory = filepath.Dir(directory)
+		directories = slices.Insert(directories, 0, directory)
+	}
+	return directories
 }
 
 // readSettings merges those of the named files that exist in the directories.
@@ -40,6 +52,9 @@ func (r *reader) readSettings(directories []string, names ...string) map[string]
 	return merged
 }
 
+// mavenProperty matches what Maven replaces when it copies a file. It is not valid YAML.
+var mavenProperty = regexp.MustCompile(`\B@([\w.-]+)@`)
+
 // readSettingsFile reads a file in TOML, YAML or the format of Java's properties. Keys are lowercased, and those of nested
 // tables are joined with dots.
 func readSettingsFile(name string) (map[string]string, error) {
@@ -53,6 +68,7 @@ func readSettingsFile(name string) (map[string]string, error) {
 	case ".toml":
 		err = toml.Unmarshal(text, &values)
 	case ".yaml", ".yml":
+		text = mavenProperty.ReplaceAll(text, []byte("$${$1}"))
 		err = yaml.Unmarshal(text, &values) // later documents apply only to some profiles
 	default:
 		err = unmarshalProperties(text, values)

@@ -54,8 +54,12 @@ var (
 
 const supabaseNoTransaction = "-- pg-delta: transaction=false"
 
+func isSupabaseDirectory(path string) bool {
+	return strings.HasSuffix(filepath.ToSlash(path), "/supabase/migrations")
+}
+
 func isSupabaseMigration(f *file) bool {
-	return strings.HasSuffix(filepath.ToSlash(f.directory()), "/supabase/migrations") && supabaseName.MatchString(f.base())
+	return isSupabaseDirectory(f.directory()) && supabaseName.MatchString(f.base())
 }
 
 func identifySupabase(f *file) *migration {
