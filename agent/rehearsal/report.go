@@ -16,8 +16,9 @@ import (
 
 const reportRetention = 400 * 24 * time.Hour
 
-// reportVersion is that of new reports. Version 2 adds Queries and Timeline. Reports without a version have neither.
-const reportVersion = 2
+// reportVersion is that of new reports. Version 2 adds Queries and Timeline, and version 3 adds Findings. Reports without
+// a version have none of these.
+const reportVersion = 3
 
 // Kinds of rehearsals.
 const (
@@ -68,6 +69,7 @@ type Report struct {
 	// are the dates on which the forecast reaches the limit named in the verdict.
 	Headroom      float64     `json:"headroom,omitempty"`
 	P10, P50, P90 time.Time   `json:",omitzero"`
+	Findings      []Finding   `json:"findings,omitempty"` // the first one is the source of Verdict and Reason
 	Statements    []Statement `json:"statements,omitempty"`
 	Steps         []Step      `json:"steps,omitempty"`
 	Queries       []Query     `json:"queries,omitempty"`

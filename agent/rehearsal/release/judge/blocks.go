@@ -3,6 +3,7 @@ package judge
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -17,13 +18,45 @@ import (
 // lockedShare is the fraction of a table's rows whose locks count as a lock on the table for UPDATE and DELETE.
 const lockedShare = 0.1
 
-// judgeLocks sets the verdicts of the migration's steps. A lock is judged by how long it was held against a known
-// statement, whether or not a call of that statement happened to be due.
-func (j *judgment) judgeLocks() {
-	holds := j.holdsByStrength()
+// block describes how a step blocks the application.
+type block struct{ verdict, problem string }
+
+// blocks holds the worst block of each step.
+type blocks map[int]block
+
+func (b blocks) add(step int, verdict, problem string) {
+	if known := b[step].verdict; known != rehearsal.Fail && known != verdict {
+		b[step] = block{verdict, problem}
+	}
+}
+
+// checkLocks objects to the steps that block the application.
+func checkLocks(j *judgment) (found findings) {
+	all := j.measuredBlocks()
+	isExcused := func(h LockHold) bool { return h.Held > j.MaxBlock && h.verdict(j.MaxBlock) == rehearsal.Pass }
+	if len(all) == 0 && slices.ContainsFunc(j.Holds, isExcused) {
+		found.remark("a lock exceeded max_block only because the migration waited for a CPU or for the test's measurements")
+	}
+	if !j.isAborted {
+		j.judgeLocksAtFullSize(j.touchedDifferences(), all)
+	}
+
+	safer := j.Safer // they replace the first step that fails
+	for _, step := range slices.Sorted(maps.Keys(all)) {
+		found.add(j.objectToBlock(step, all[step], safer))
+		if all[step].verdict == rehearsal.Fail {
+			safer = nil
+		}
+	}
+	return found
+}
+
+// measuredBlocks judges a lock by how long it was held, whether or not a call happened to be due.
+func (j *judgment) measuredBlocks() blocks {
+	all := blocks{}
 	delays := map[int]time.Duration{}
 	possibleDelays := map[int]time.Duration{}
-	for _, h := range holds {
+	for _, h := range j.holdsByStrength() {
 		delays[h.Step] = max(delays[h.Step], h.knownDelay())
 		possibleDelays[h.Step] = max(possibleDelays[h.Step], h.possibleDelay())
 		verdict := h.verdict(j.MaxBlock)
@@ -31,7 +64,7 @@ func (j *judgment) judgeLocks() {
 			continue
 		}
 		if what := cmp.Or(j.blockedBy(h), j.blockedWithoutLoad(h)); what != "" {
-			j.recordBlock(h.Step, verdict, fmt.Sprintf("blocks %s, holding %s on %s for %s%s", what, h.Mode, h.Relation,
+			all.add(h.Step, verdict, fmt.Sprintf("blocks %s, holding %s on %s for %s%s", what, h.Mode, h.Relation,
 				units.Duration(h.Held), h.diskRemark(j.MaxBlock)))
 		}
 	}
@@ -47,17 +80,10 @@ func (j *judgment) judgeLocks() {
 		if mayBeStarved || j.Runs[MigrationRun].Server.Saturated && s.LongestBlock < slowerBy*limit {
 			verdict = rehearsal.Unknown
 		}
-		j.recordBlock(i, verdict, fmt.Sprintf("waited %s for %s, and held it for %s, which delayed a call by %s",
+		all.add(i, verdict, fmt.Sprintf("waited %s for %s, and held it for %s, which delayed a call by %s",
 			units.Milliseconds(s.Waited), cmp.Or(s.Lock, "a lock"), units.Milliseconds(s.Held), units.Milliseconds(s.LongestBlock)))
 	}
-
-	isExcused := func(h LockHold) bool { return h.Held > j.MaxBlock && h.verdict(j.MaxBlock) == rehearsal.Pass }
-	if len(j.blocks) == 0 && slices.ContainsFunc(holds, isExcused) {
-		j.addDetail("a lock exceeded max_block only because the migration waited for a CPU or for the test's measurements")
-	}
-
-	judgeQueues(j)
-	judgeDeadlocks(j)
+	return all
 }
 
 // holdsByStrength returns the holds with the best explanation of a step first: its strongest lock, and a table's before
@@ -150,46 +176,60 @@ func (j *judgment) needsLockTimeout() bool {
 	})
 }
 
-func (j *judgment) recordBlock(step int, verdict, problem string) {
-	s := &j.report.Steps[step]
-	if s.Verdict == rehearsal.Fail || s.Verdict == verdict {
-		return
+const actionIdleHost = "Run the test again when the host is less busy."
+
+// objectToBlock explains a blocking step. safer may hold statements that replace it.
+func (j *judgment) objectToBlock(step int, b block, safer []string) finding {
+	s := j.Steps[step]
+	if s.Blocked > 0 {
+		b.problem += fmt.Sprintf(" (blocked calls: %d)", s.Blocked)
+	}
+	if b.verdict == rehearsal.Unknown {
+		b.problem += ", but the host was saturated"
 	}
 
-	if s.Blocked > 0 {
-		problem += fmt.Sprintf(" (blocked calls: %d)", s.Blocked)
+	f := objection(b.verdict, "the migration blocks the application", rehearsal.OneLine(s.Text)+" "+b.problem, "").at(step)
+	f.marksStep = true
+	f.stepDetail = b.problem
+	if b.verdict == rehearsal.Unknown {
+		f.Summary = "the migration may block the application"
+		f.Next = "Commit in short transactions, or run the test again when the host is less busy."
+		return f
 	}
-	if verdict == rehearsal.Unknown {
-		problem += ", but the host was saturated"
+
+	f.advice = j.adviseOnTransaction(s)
+	f.needsSafer = f.advice == ""
+	switch {
+	case f.needsSafer && len(safer) > 0:
+		f.advice = "Use these statements instead, and commit after each one. If your tool sends a file as one query, each " +
+			"needs a separate file:"
+		f.safer = strings.Join(safer, "\n")
+		f.Next = "Use the safer statements in the report."
+	case f.needsSafer: // for example, the table was created by an earlier step
+		f.advice = "Run this statement in a maintenance window, or fill a new column or table in batches and switch to it."
 	}
-	s.Verdict = verdict
-	j.blocks[step] = problem
+	f.Next = cmp.Or(f.Next, f.advice)
+	return f
 }
 
-// adviseOnBlock returns a safer way to write a step that blocks calls.
-func (j *judgment) adviseOnBlock(s Step) (advice, sql string) {
+// adviseOnTransaction returns advice for a step that blocks calls because of how it is run, or else "".
+func (j *judgment) adviseOnTransaction(s Step) string {
 	isHeldForLaterSteps := s.Held > 2*s.Duration && s.Duration < rehearsal.Milliseconds(j.MaxBlock)
 	switch {
 	case s.Err != nil && s.Err.Code == sqlerr.LockNotAvailable:
-		return "Set lock_timeout below max_block.", ""
+		return "Set lock_timeout below max_block."
 	case HasDeadlock(j.Runs[MigrationRun]):
-		return "Calls failed with a deadlock. " + actionDeadlock, ""
+		return "Calls failed with a deadlock. " + actionDeadlock
 	case s.Waited > s.Held:
-		return "Set lock_timeout, and retry the migration if it expires.", ""
+		return "Set lock_timeout, and retry the migration if it expires."
 	case s.Mode == risk.RowExclusive:
-		return "Change the rows in small batches, and commit after each batch.", ""
+		return "Change the rows in small batches, and commit after each batch."
 	case isHeldForLaterSteps && (s.Facts.DropsConstraint || len(s.Facts.DroppedIndexes) > 0):
 		return "The lock is held until the transaction ends. First add the replacement, with CREATE INDEX CONCURRENTLY " +
-			"or as NOT VALID, and drop the old constraint or index in a later transaction.", ""
+			"or as NOT VALID, and drop the old constraint or index in a later transaction."
 	case isHeldForLaterSteps:
 		return "The lock is held until the transaction ends. Commit after this statement, and do the remaining work, " +
-			"such as a backfill, in separate short transactions. With most tools, that requires separate files.", ""
+			"such as a backfill, in separate short transactions. With most tools, that requires separate files."
 	}
-
-	j.report.UnsafeStatement = s.Text
-	if len(j.Safer) == 0 { // for example, the table was created by an earlier step
-		return "Run this statement in a maintenance window, or fill a new column or table in batches and switch to it.", ""
-	}
-	return "Use these statements instead, and commit after each one. If your tool sends a file as one query, each " +
-		"needs a separate file:", strings.Join(j.Safer, "\n")
+	return ""
 }

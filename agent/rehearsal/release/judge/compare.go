@@ -41,8 +41,8 @@ const (
 		"which discards its statistics, or if it changes many rows."
 )
 
-// finding is the verdict on one statement.
-type finding struct {
+// statementVerdict is the verdict on one statement.
+type statementVerdict struct {
 	verdict string
 	problem string // continues a sentence about the statement; any login may see it
 	detail  string // may name columns and constraints
@@ -51,7 +51,7 @@ type finding struct {
 	suspect bool // the change may have harmed the statement, so the test cannot pass
 }
 
-func (f finding) String() string { return strings.TrimSuffix(f.problem+": "+f.detail, ": ") }
+func (f statementVerdict) String() string { return strings.TrimSuffix(f.problem+": "+f.detail, ": ") }
 
 // Fails reports whether a statement fails the test, which makes further measurements unnecessary.
 func (r *Record) Fails(c *Comparison) bool { return r.judgeStatement(c).verdict == rehearsal.Fail }
@@ -71,13 +71,13 @@ func (c *Comparison) FailsOnKey() bool {
 }
 
 // judgeStatement compares errors, result columns, results, work and time, in this order.
-func (r *Record) judgeStatement(c *Comparison) finding {
+func (r *Record) judgeStatement(c *Comparison) statementVerdict {
 	after := " after " + subjects[r.Kind]
 	if f := c.judgeRecheck(after); f.verdict != "" {
 		return f
 	}
 	if c.Kind == NotRun {
-		return finding{verdict: rehearsal.Unknown, problem: "was not run: " + c.Skipped.Reason}
+		return statementVerdict{verdict: rehearsal.Unknown, problem: "was not run: " + c.Skipped.Reason}
 	}
 	query := r.queryOf(c)
 	c = r.withoutFalseViolations(c)
@@ -85,10 +85,10 @@ func (r *Record) judgeStatement(c *Comparison) finding {
 		return f
 	}
 	if c.Kind == NewVersion {
-		return finding{verdict: rehearsal.Pass}
+		return statementVerdict{verdict: rehearsal.Pass}
 	}
 	if change := c.changedColumn(); change != "" {
-		return finding{verdict: rehearsal.Fail, problem: "has other result columns" + after, detail: change,
+		return statementVerdict{verdict: rehearsal.Fail, problem: "has other result columns" + after, detail: change,
 			advice: adviceCompatible}
 	}
 
@@ -99,31 +99,31 @@ func (r *Record) judgeStatement(c *Comparison) finding {
 	lostIndex := strings.Count(now.Plan, "Seq Scan") > strings.Count(old.Plan, "Seq Scan")
 	switch {
 	case c.ResultChanged && !query.AboutServer:
-		return finding{verdict: rehearsal.Fail, problem: "returns a different result" + after}
+		return statementVerdict{verdict: rehearsal.Fail, problem: "returns a different result" + after}
 	case c.worksMore(), lostIndex && len(r.differencesFor(c).Of(difference.Sample)) > 0: // it has the full plans
 		return c.describeWork(after)
 	case lostIndex && c.droppedIndexOfPlan() != "" && slices.ContainsFunc(c.After.Calls, exceedsMargin):
-		return finding{verdict: rehearsal.Unknown, problem: "scans its table" + after, advice: adviceIndex, suspect: true,
+		return statementVerdict{verdict: rehearsal.Unknown, problem: "scans its table" + after, advice: adviceIndex, suspect: true,
 			detail: "it used index " + c.droppedIndexOfPlan() + ", which may save more for the application's values"}
 	case c.After.RejectedTypes != nil && !r.UntypedParameters:
-		return finding{verdict: rehearsal.Unknown, problem: "fails" + after + " if its driver declares parameter types",
+		return statementVerdict{verdict: rehearsal.Unknown, problem: "fails" + after + " if its driver declares parameter types",
 			detail: Refusal(c.After.RejectedTypes), advice: adviceTypes, suspect: true}
 	case old.Failed() == old.Calls && old.Calls > 0:
-		return finding{verdict: rehearsal.Unknown,
+		return statementVerdict{verdict: rehearsal.Unknown,
 			problem: "fails before " + subjects[r.Kind] + " too (SQLSTATE " + errorCodes(old) + ")"}
 	case !catalogQuery && (moreCPU || c.takesLonger(elapsedTime, timeMargin)) && newReach(r).influenceOn(c) >= slowsDown:
 		if r.Saturated && !moreCPU {
-			return finding{verdict: rehearsal.Unknown, problem: "has an unknown latency, because the host was saturated",
+			return statementVerdict{verdict: rehearsal.Unknown, problem: "has an unknown latency, because the host was saturated",
 				advice: actionIdleHost, timed: true, suspect: true}
 		}
-		return finding{verdict: rehearsal.Fail, problem: "is slower" + after, timed: true,
+		return statementVerdict{verdict: rehearsal.Fail, problem: "is slower" + after, timed: true,
 			detail: fmt.Sprintf("it takes %s instead of %s", units.Duration(now.P50), units.Duration(old.P50))}
 	case now.Failed() == now.Calls && now.Calls > 0:
-		return finding{verdict: rehearsal.Unknown, problem: "did not complete" + after, suspect: true}
+		return statementVerdict{verdict: rehearsal.Unknown, problem: "did not complete" + after, suspect: true}
 	case old.Rows >= max(1, old.Calls) && now.Rows == 0 && !r.readsAllowedLoss(c):
-		return finding{verdict: rehearsal.Unknown, problem: "finds no rows" + after, suspect: true}
+		return statementVerdict{verdict: rehearsal.Unknown, problem: "finds no rows" + after, suspect: true}
 	}
-	return finding{verdict: rehearsal.Pass}
+	return statementVerdict{verdict: rehearsal.Pass}
 }
 
 // withoutFalseViolations returns a comparison without the calls that only their guessed values have made fail.
@@ -145,14 +145,14 @@ func (r *Record) withoutFalseViolations(c *Comparison) *Comparison {
 }
 
 // judgeRecheck judges a statement without a successful call by the objects that it uses.
-func (c *Comparison) judgeRecheck(after string) finding {
+func (c *Comparison) judgeRecheck(after string) statementVerdict {
 	if c.After != nil && c.After.Rejected != nil {
-		return finding{} // the server's own error is more precise
+		return statementVerdict{} // the server's own error is more precise
 	}
 
 	before := c.Skipped.Rejected
 	now := c.Recheck.Rejected
-	f := finding{verdict: rehearsal.Unknown, problem: "could not be replayed, and may fail" + after,
+	f := statementVerdict{verdict: rehearsal.Unknown, problem: "could not be replayed, and may fail" + after,
 		advice: adviceCompatible, suspect: true}
 	switch {
 	case c.Recheck.Missing != "":
@@ -162,14 +162,14 @@ func (c *Comparison) judgeRecheck(after string) finding {
 	case now != nil && (before == nil || now.Code != before.Code || now.Position != before.Position):
 		f.detail = Refusal(now)
 	default:
-		return finding{}
+		return statementVerdict{}
 	}
 	return f
 }
 
 // newError returns a failure if a call has an error that the change has caused. Parameter values are guesses, so most
 // calls of a new statement must fail.
-func (c *Comparison) newError(after string, query facts.Query) finding {
+func (c *Comparison) newError(after string, query facts.Query) statementVerdict {
 	cause := c.After.Rejected
 	var failed int
 	for i, call := range c.After.Calls {
@@ -186,10 +186,10 @@ func (c *Comparison) newError(after string, query facts.Query) finding {
 
 	mayBeBadGuess := c.Kind == NewVersion && failed > 0 && 2*failed <= len(c.After.Calls)
 	if cause == nil || mayBeBadGuess {
-		return finding{}
+		return statementVerdict{}
 	}
 
-	f := finding{verdict: rehearsal.Fail, problem: "fails" + after, detail: Refusal(cause)}
+	f := statementVerdict{verdict: rehearsal.Fail, problem: "fails" + after, detail: Refusal(cause)}
 	if failed > 0 {
 		f.problem += fmt.Sprintf(", in %d of %d calls", failed, len(c.After.Calls))
 	}
@@ -301,7 +301,7 @@ func (c *Comparison) worksMore() bool {
 	return total > 0 || 2*exceeding > len(pairs)
 }
 
-func (c *Comparison) describeWork(after string) finding {
+func (c *Comparison) describeWork(after string) statementVerdict {
 	var buffers, rows [2]int64
 	pairs := c.pairs()
 	for _, p := range pairs {
@@ -312,7 +312,7 @@ func (c *Comparison) describeWork(after string) finding {
 	}
 
 	n := int64(max(1, len(pairs)))
-	f := finding{verdict: rehearsal.Fail, problem: "is slower" + after, detail: fmt.Sprintf(
+	f := statementVerdict{verdict: rehearsal.Fail, problem: "is slower" + after, detail: fmt.Sprintf(
 		"a call reads %d rows in %d buffers instead of %d in %d", rows[1]/n, buffers[1]/n, rows[0]/n, buffers[0]/n)}
 	if lost := c.lostIndexes(); len(lost) > 0 {
 		f.detail += ", without index " + strings.Join(lost, ", ")

@@ -19,23 +19,23 @@ func TestFindingsAboutTypesSequencesAndStatementsThatDoNotRun(t *testing.T) {
 	skipped := func(r workload.Recheck) Comparison {
 		return Comparison{Kind: NotRun, Skipped: workload.Skipped{Rejected: mismatch}, Recheck: r}
 	}
-	doubtful := finding{verdict: "unknown", suspect: true, advice: adviceCompatible}
+	doubtful := statementVerdict{verdict: "unknown", suspect: true, advice: adviceCompatible}
 
 	for _, c := range []struct {
 		name       string
 		comparison Comparison
 		untyped    bool
-		want       finding
+		want       statementVerdict
 	}{
-		{"same error", skipped(workload.Recheck{Rejected: mismatch}), false, finding{verdict: "unknown"}},
+		{"same error", skipped(workload.Recheck{Rejected: mismatch}), false, statementVerdict{verdict: "unknown"}},
 		{"other error", skipped(workload.Recheck{Rejected: &pgconn.PgError{Code: "42702"}}), false, doubtful},
 		{"dropped", skipped(workload.Recheck{Rejected: mismatch, Missing: "a"}), false, doubtful},
 		{"retyped", Comparison{Before: duplicate, After: duplicate, Recheck: workload.Recheck{Retyped: "a"}}, false, doubtful},
 		{"any driver", Comparison{Before: works, After: typed}, false,
-			finding{verdict: "unknown", suspect: true, advice: adviceTypes}},
-		{"untyped driver", Comparison{Before: works, After: typed}, true, finding{verdict: "pass"}},
+			statementVerdict{verdict: "unknown", suspect: true, advice: adviceTypes}},
+		{"untyped driver", Comparison{Before: works, After: typed}, true, statementVerdict{verdict: "pass"}},
 		{"sequence", Comparison{Before: works, After: duplicate}, false,
-			finding{verdict: "fail", advice: adviceSequence + "SELECT setval();"}},
+			statementVerdict{verdict: "fail", advice: adviceSequence + "SELECT setval();"}},
 	} {
 		got := (&Record{UntypedParameters: c.untyped, Queries: []facts.Query{{}}}).judgeStatement(&c.comparison)
 		if got.verdict != c.want.verdict || got.suspect != c.want.suspect || got.advice != c.want.advice {

@@ -57,7 +57,7 @@ func (r *Record) isVerified(step int) bool {
 }
 
 // violation objects to the first step that would fail on today's rows.
-func (r *Record) violation() (objection, bool) {
+func (r *Record) violation() (finding, bool) {
 	for i, s := range r.Steps {
 		for _, c := range r.constraintsOf(i) {
 			isRepaired := c.ViolatedOnInstance && s.Err == nil // for example, by a function that the migration calls
@@ -67,17 +67,17 @@ func (r *Record) violation() (objection, bool) {
 
 			cause := fmt.Sprintf("%s: captured rows of %s violate %s", rehearsal.OneLine(s.Text), c.Table, c.Title())
 			if s.Err != nil {
-				return objectToRows(cause + "; " + Refusal(s.Err)), true
+				return objectToRows(cause + "; " + Refusal(s.Err)).at(i), true
 			}
 			if mayCorrectRows(r.Steps[:i], c.Table) {
-				return objection{rehearsal.Unknown, "the migration may fail on today's rows",
-					cause + ", unless its code corrects them; the instance lacks these rows",
-					"Run ALTER PREDICTIVE INSTANCE ... REFRESH."}, true
+				return objection(rehearsal.Unknown, "the migration may fail on today's rows",
+					cause+", unless its code corrects them; the instance lacks these rows",
+					"Run ALTER PREDICTIVE INSTANCE ... REFRESH.").at(i), true
 			}
-			return objectToRows(cause), true
+			return objectToRows(cause).at(i), true
 		}
 	}
-	return objection{}, false
+	return finding{}, false
 }
 
 // mayCorrectRows reports whether some steps read a table as code does that looks for rows to correct.
@@ -87,34 +87,48 @@ func mayCorrectRows(steps []Step, table string) bool {
 	})
 }
 
-func objectToRows(cause string) objection {
-	return objection{rehearsal.Fail, "the migration fails on today's rows", cause,
-		"Correct these rows in an earlier step, or change this step."}
+func objectToRows(cause string) finding {
+	return objection(rehearsal.Fail, "the migration fails on today's rows", cause,
+		"Correct these rows in an earlier step, or change this step.")
 }
 
-// judgeConstraints fails a migration that has succeeded only because the instance lacks the violating rows, and
+// checkConstraints fails a migration that has succeeded only because the instance lacks the violating rows, and
 // makes up for the rows that were removed.
-func judgeConstraints(j *judgment) {
-	if o, violated := j.violation(); violated && !j.refused && !j.Parsed.OmitsStep() {
-		j.object("captured rows", o)
-	}
-	judgeRecentWrites(j)
-	for _, s := range j.Steps { // as for a domain's constraint, or a new partition
-		if i := slices.IndexFunc(s.Facts.Validations, func(v facts.Validation) bool { return v.Columns == nil }); i >= 0 {
-			j.unchecked = append(j.unchecked, rehearsal.OneLine(s.Text)+" on today's rows of "+s.Facts.Validations[i].Table)
-		}
-	}
-	if j.RemovedRows == 0 {
-		return
+func checkConstraints(j *judgment) (found findings) {
+	if f, violated := j.violation(); violated && !j.Parsed.OmitsStep() {
+		found.add(f)
 	}
 
-	j.addDetail("%d rows were removed from the copy, because they violate a constraint that today's rows satisfy; "+
-		"lock times were scaled to the full size", j.RemovedRows)
-	next := len(j.objections)
-	judgeLocksAtFullSize(j, j.Reduced)
-	if len(j.objections) > next { // a new instance would not help
-		j.objections[next].action = "Build the index with CONCURRENTLY, or add the constraint as NOT VALID and validate it later."
+	for _, c := range j.Constraints {
+		switch {
+		case c.Today.State != Unchecked:
+		case c.Today == c.Recent.Outcome:
+			found.note(notChecked, "%s on today's rows and recent writes, because %s", c, c.Today.Reason)
+		default:
+			found.note(notChecked, "%s on today's rows, because %s", c, c.Today.Reason)
+		}
 	}
+	for _, s := range j.Steps { // as for a domain's constraint, or a new partition
+		if i := slices.IndexFunc(s.Facts.Validations, func(v facts.Validation) bool { return v.Columns == nil }); i >= 0 {
+			found.note(notChecked, "%s on today's rows of %s", rehearsal.OneLine(s.Text), s.Facts.Validations[i].Table)
+		}
+	}
+	return found
+}
+
+// checkRemovedRows scales the locks to the size that the tables had before violating rows were removed.
+func checkRemovedRows(j *judgment) (found findings) {
+	if j.RemovedRows == 0 {
+		return nil
+	}
+
+	found.remark("%d rows were removed from the copy, because they violate a constraint that today's rows satisfy; "+
+		"lock times were scaled to the full size", j.RemovedRows)
+	for _, doubt := range j.judgeLocksAtFullSize(j.Reduced, blocks{}) { // a new instance would not help
+		doubt.Next = "Build the index with CONCURRENTLY, or add the constraint as NOT VALID and validate it later."
+		found.add(doubt)
+	}
+	return found
 }
 
 // ErrorDoubt describes why Err may occur only on the instance. It returns "" if the instance's rows cannot be the cause.
@@ -147,23 +161,23 @@ func (r *Record) ErrorDoubt() string {
 }
 
 // judgeDataError judges an aborted migration, if the captured rows or the instance's differences bear on its error.
-func judgeDataError(j *judgment, cause string) (objection, bool) {
-	if o, violated := j.violation(); violated && risk.IsDataError(j.Err.Code) {
-		return o, true
+func (j *judgment) judgeDataError(cause string) (found findings) {
+	if f, violated := j.violation(); violated && risk.IsDataError(j.Err.Code) {
+		return findings{f}
 	}
 	if j.FailsOnCaptured {
-		return objectToRows(cause), true
+		return findings{objectToRows(cause).at(j.ErrStep)}
 	}
 	doubt := j.ErrorDoubt()
 	if doubt == "" {
-		return objection{}, false
+		return nil
 	}
 
-	j.report.Steps[j.ErrStep].Verdict = rehearsal.Unknown
+	found.add(objection(rehearsal.Unknown, "the migration fails on rows that may differ from the primary's", cause+"; "+doubt,
+		"Test on a new, full instance without a horizon or masks. Check excluded values on the primary.").at(j.ErrStep))
 	isSatisfied := func(c Constraint) bool { return c.Today.State == Satisfied }
 	if j.UnexpectedDDL != "" && slices.ContainsFunc(j.constraintsOf(j.ErrStep), isSatisfied) {
-		j.addCheck(rehearsal.PhaseRepeat, j.UnexpectedDDL, "", "test again with these statements as expected_ddl")
+		found.list(rehearsal.PhaseRepeat, j.UnexpectedDDL, "", "test again with these statements as expected_ddl")
 	}
-	return objection{rehearsal.Unknown, "the migration fails on rows that may differ from the primary's", cause + "; " + doubt,
-		"Test on a new, full instance without a horizon or masks. Check excluded values on the primary."}, true
+	return found
 }

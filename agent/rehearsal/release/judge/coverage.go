@@ -24,7 +24,7 @@ const (
 
 // judgedStatement is a statement of the load with its finding.
 type judgedStatement struct {
-	finding
+	statementVerdict
 	comparison *Comparison
 	text       string
 	query      facts.Query
@@ -34,7 +34,7 @@ type judgedStatement struct {
 }
 
 func (s judgedStatement) String() string {
-	return rehearsal.OneLine(s.text) + " " + s.finding.String() + s.calls
+	return rehearsal.OneLine(s.text) + " " + s.statementVerdict.String() + s.calls
 }
 
 // dismissal returns a sentence to append to an action, or "" if the statement cannot be dismissed.
@@ -48,6 +48,8 @@ func (s judgedStatement) dismissal() string {
 // coverage summarizes the findings on all statements. Its lists begin with those that take the most time.
 type coverage struct {
 	failed, unjudged   []judgedStatement
+	unaffected         []judgedStatement // unjudged too, but the change cannot affect them
+	lines              []rehearsal.Statement
 	byIndex            map[int]judgedStatement
 	judged, total      int
 	share              float64 // of the primary's time that was judged; NaN if its load was not used
@@ -68,36 +70,39 @@ func (c coverage) String() string {
 	return fmt.Sprintf("%s, %.0f %% of the primary's time", text, math.Floor(100*c.share+1e-9))
 }
 
-// reportRuns adds the calls before the change, and the runs of the load, to the report.
-func (j *judgment) reportRuns() {
-	if len(j.Projection.Statements) == 0 {
+// callsBefore returns the calls before the change of the statements that are included.
+func (r *Record) callsBefore(isIncluded func(statement int) bool) *workload.Report {
+	before := &workload.Report{Skipped: slices.DeleteFunc(slices.Clone(r.Skipped), func(s workload.Skipped) bool { return !isIncluded(s.Index) })}
+	for _, i := range slices.Sorted(maps.Keys(r.Before)) {
+		if isIncluded(i) {
+			before.Statements = append(before.Statements, r.Before[i].Result())
+		}
+	}
+	return before
+}
+
+// addStatements adds the calls before the change, the runs of the load, and the calls after the change.
+func (p *report) addStatements() {
+	if len(p.Projection.Statements) == 0 {
 		return
 	}
-	before := &workload.Report{Skipped: j.Skipped}
-	for _, i := range slices.Sorted(maps.Keys(j.Before)) {
-		before.Statements = append(before.Statements, j.Before[i].Result())
-	}
-	j.report.Fidelity = j.Projection.Fidelity(before)
-
-	affected := &workload.Report{
-		Statements: slices.DeleteFunc(slices.Clone(before.Statements), func(s workload.Result) bool { return j.isUnaffected(s.Index) }),
-		Skipped:    slices.DeleteFunc(slices.Clone(j.Skipped), func(s workload.Skipped) bool { return j.isUnaffected(s.Index) }),
-	}
-	j.replayed = j.Projection.Fidelity(affected)
+	before := p.callsBefore(func(int) bool { return true })
+	p.result.Fidelity = p.Projection.Fidelity(before)
 
 	runs := map[string]*workload.Report{PhaseBefore: before}
-	maps.Copy(runs, j.Runs)
+	maps.Copy(runs, p.Runs)
 	for _, phase := range []string{PhaseBefore, BaselineRun, MigrationRun, ChangedRun} {
 		for _, q := range cmp.Or(runs[phase], &workload.Report{}).Statements {
 			if q.Calls+q.Unfinished > 0 {
-				j.report.Statements = append(j.report.Statements, j.Projection.Line(phase, q, load.Remarks(q)))
+				p.result.Statements = append(p.result.Statements, p.Projection.Line(phase, q, load.Remarks(q)))
 			}
 		}
 	}
+	p.result.Statements = append(p.result.Statements, p.covered.lines...)
 }
 
-// judgeStatements judges every statement, and adds its line to the report.
-func (j *judgment) judgeStatements() {
+// judgeStatements judges every statement, for the checks that use the results.
+func (j *judgment) judgeStatements() coverage {
 	timeOf := func(i int) float64 {
 		if i >= len(j.Projection.Statements) || !j.Projection.Statements[i].Measured {
 			return 0
@@ -109,22 +114,21 @@ func (j *judgment) judgeStatements() {
 	})
 
 	sum := coverage{byIndex: map[int]judgedStatement{}, total: len(order) + j.Projection.Textless}
-	var unaffected []judgedStatement
 	var judgedTime, unaffectedTime float64
 	allTime := j.Projection.UnknownTime
 	for _, i := range order {
 		c := j.Compared[i]
 		f := j.judgeStatement(c)
 		line := j.lineAfter(c, f, j.influences[i])
-		j.report.Statements = append(j.report.Statements, line)
+		sum.lines = append(sum.lines, line)
 
-		s := judgedStatement{finding: f, comparison: c, text: line.Text, query: j.queryOf(c), primary: line.Primary}
+		s := judgedStatement{statementVerdict: f, comparison: c, text: line.Text, query: j.queryOf(c), primary: line.Primary}
 		s.suspect = s.suspect && j.influences[i] != untouched
 		s.id, s.calls = j.Projection.Identify(i)
 		sum.byIndex[i] = s
 		allTime += timeOf(i)
 		if f.verdict == rehearsal.Unknown && j.isUnaffected(i) {
-			unaffected = append(unaffected, s)
+			sum.unaffected = append(sum.unaffected, s)
 			unaffectedTime += timeOf(i)
 			continue
 		}
@@ -150,14 +154,10 @@ func (j *judgment) judgeStatements() {
 	}
 	sum.share = min(judgedTime/allTime, 1-j.Projection.TextlessShare) // the forecast may predate those statements
 	sum.unaffectedShare = unaffectedTime / allTime
-	j.unchecked.AddIf(len(sum.unjudged) > 0, "%s that the change can affect, which could not be replayed",
-		count(len(sum.unjudged), "statement"))
-	sum.unjudged = append(sum.unjudged, unaffected...)
-	j.covered = sum
-	j.details = append(j.details, j.Projection.Omissions()...)
+	return sum
 }
 
-func (j *judgment) lineAfter(c *Comparison, f finding, reached influence) rehearsal.Statement {
+func (j *judgment) lineAfter(c *Comparison, f statementVerdict, reached influence) rehearsal.Statement {
 	if c.Kind == NotRun {
 		return j.Projection.Skipped(PhaseAfter, c.Skipped)
 	}
@@ -171,52 +171,89 @@ func (j *judgment) lineAfter(c *Comparison, f finding, reached influence) rehear
 	return j.Projection.Line(PhaseAfter, c.After.Result(), n)
 }
 
-// judgeCoverage objects if too little was judged for a pass.
-func (j *judgment) judgeCoverage() {
+// checkStatements fails the statement that takes the most time among those that the change breaks or slows down.
+func checkStatements(j *judgment) (found findings) {
+	failed := j.covered.failed
+	if len(failed) == 0 {
+		return nil
+	}
+
+	cause := rehearsal.Notes{failed[0].String()}
+	cause.AddIf(len(failed) > 1, "%d statements are affected", len(failed))
+	f := objection(rehearsal.Fail, subjects[j.Kind]+" breaks or slows down the application", cause.String(), "").
+		at(j.stepThatHarmed(failed[0].comparison)).dismissedBy(failed[0].id)
+	f.blamesStep = true
+	if !j.Kind.ChangesServer() {
+		f.advice = failed[0].advice
+	}
+	f.Next = cmp.Or(f.advice, "Compare the statement's plans and results in foreshadow.rehearsal_statements.") + failed[0].dismissal()
+	return append(j.listStatements(failed), f)
+}
+
+// checkCoverage objects if too little was judged for a pass.
+func checkCoverage(j *judgment) (found findings) {
 	covered := j.covered
-	o := objection{verdict: rehearsal.Unknown, summary: subjects[j.Kind] + " ran, but could not be judged",
-		action: "Check the listed statements by hand, or give runnable ones in the parameter statements."}
+	covered.unjudged = slices.Concat(covered.unjudged, covered.unaffected)
+	found = j.listStatements(covered.unjudged)
+	if more := j.Projection.Textless; more > 0 {
+		found.list(PhaseStatement, fmt.Sprint(more, " more"), rehearsal.Unknown, "the agent has not read their texts; see foreshadow status")
+	}
+	if n := len(j.covered.unjudged); n > 0 {
+		found.note(notChecked, "%s that the change can affect, which could not be replayed", count(n, "statement"))
+	}
+	found.add(j.noteUnchecked("the states that a statement writes", (*Comparison).statesUnavailable)...)
+	for _, o := range j.Schema.Added { // calls show only its errors and its work, and only for the replayed values
+		if o.Kind == "trigger" && slices.ContainsFunc(j.Queries, func(q facts.Query) bool { return q.Written[o.RelationName] }) {
+			found.note(notChecked, "what a new trigger on %s stores, and its effect on rare values", o.RelationName)
+		}
+	}
+
+	o := objection(rehearsal.Unknown, subjects[j.Kind]+" ran, but could not be judged", "",
+		"Check the listed statements by hand, or give runnable ones in the parameter statements.")
 	decisive := slices.IndexFunc(covered.unjudged, func(s judgedStatement) bool { return s.primary == nil || s.suspect })
+	replayed := j.Projection.Fidelity(j.callsBefore(func(i int) bool { return !j.isUnaffected(i) }))
 
 	switch {
 	case decisive >= 0:
-		o.cause = covered.unjudged[decisive].String()
-		o.action = cmp.Or(covered.unjudged[decisive].advice, o.action) + covered.unjudged[decisive].dismissal()
+		o.Cause = covered.unjudged[decisive].String()
+		o.Next = cmp.Or(covered.unjudged[decisive].advice, o.Next) + covered.unjudged[decisive].dismissal()
 	case j.Projection.Unread > 0:
-		o.cause = fmt.Sprintf("the agent could not read the texts of new statements (%d)", j.Projection.Unread)
-		o.action = "See foreshadow status for the reason, and run the test again."
+		o.Cause = fmt.Sprintf("the agent could not read the texts of new statements (%d)", j.Projection.Unread)
+		o.Next = "See foreshadow status for the reason, and run the test again."
 	case covered.total == 0 || len(j.Projection.Statements) == 0:
-		o.cause = "there was no load to judge it by"
-		o.action = "Run the application with pg_stat_statements enabled, or set the parameter statements."
+		o.Cause = "there was no load to judge it by"
+		o.Next = "Run the application with pg_stat_statements enabled, or set the parameter statements."
 	case covered.share+covered.unaffectedShare < minJudgedShare || covered.judged == 0 && covered.unaffectedShare == 0:
-		o.cause = fmt.Sprintf("a pass requires judging %.0f %% of the primary's time", 100*minJudgedShare)
+		o.Cause = fmt.Sprintf("a pass requires judging %.0f %% of the primary's time", 100*minJudgedShare)
 		if len(covered.unjudged) > 0 {
-			o.cause += ", but " + covered.unjudged[0].String()
-			o.action += covered.unjudged[0].dismissal()
+			o.Cause += ", but " + covered.unjudged[0].String()
+			o.Next += covered.unjudged[0].dismissal()
 		}
-	case j.replayed.InconclusiveReason() != "":
-		worst := covered.byIndex[j.replayed.Worst]
-		o.cause = j.replayed.InconclusiveReason() + ", above all " + rehearsal.OneLine(worst.text) + worst.calls
-		o.action += worst.dismissal()
+	case replayed.InconclusiveReason() != "":
+		worst := covered.byIndex[replayed.Worst]
+		o.Cause = replayed.InconclusiveReason() + ", above all " + rehearsal.OneLine(worst.text) + worst.calls
+		o.Next += worst.dismissal()
 	}
-	if o.cause != "" {
-		j.objections = append(j.objections, o)
+	if o.Cause != "" {
+		found.add(o)
 	}
+	return found
 }
 
-// listStatements adds statements as steps. A tester may not be allowed to read the primary's statements, and sees only
+// listStatements lists statements as steps. A tester may not be allowed to read the primary's statements, and sees only
 // their commands and tables.
-func (j *judgment) listStatements(all []judgedStatement) {
+func (j *judgment) listStatements(all []judgedStatement) (found findings) {
 	for _, s := range all[:min(len(all), listedStatements)] {
 		text := rehearsal.OneLine(s.text)
 		if j.ByTester && s.primary != nil {
 			text = s.query.Subject
 		}
-		j.addCheck(PhaseStatement, text, s.verdict, s.finding.String()+s.calls)
+		found.list(PhaseStatement, text, s.verdict, s.statementVerdict.String()+s.calls)
 	}
 	if more := len(all) - listedStatements; more > 0 {
-		j.addCheck(PhaseStatement, fmt.Sprint(more, " more"), all[0].verdict, "see foreshadow.rehearsal_statements")
+		found.list(PhaseStatement, fmt.Sprint(more, " more"), all[0].verdict, "see foreshadow.rehearsal_statements")
 	}
+	return found
 }
 
 func errorCodes(q workload.Result) string {

@@ -42,8 +42,8 @@ func (i inversion) verdict(holds []LockHold) string {
 	return h.verdict(time.Duration(float64(h.Held) * maxVictims / i.victims))
 }
 
-// judgeDeadlocks objects to deadlocks in the test, and to those that the primary's transactions make likely.
-func judgeDeadlocks(j *judgment) {
+// checkDeadlocks objects to deadlocks in the test, and to those that the primary's transactions make likely.
+func checkDeadlocks(j *judgment) (found findings) {
 	blockedCalls := slices.ContainsFunc(j.Steps, func(s Step) bool { return s.Blocked > 0 })
 	if blockedCalls && HasDeadlock(j.Runs[MigrationRun]) && !HasDeadlock(j.Runs[BaselineRun]) {
 		// On a starved host, the migration holds its locks for longer, and so meets more transactions.
@@ -51,18 +51,17 @@ func judgeDeadlocks(j *judgment) {
 		if slices.ContainsFunc(j.Holds, func(h LockHold) bool { return h.Delayed > max(h.Held/2, j.MaxBlock) }) {
 			verdict = rehearsal.Unknown
 		}
-		j.object("deadlock", objection{verdict, "the migration deadlocks with the application",
-			"calls failed with SQLSTATE 40P01 while it held its locks", actionDeadlock})
+		found.add(objection(verdict, "the migration deadlocks with the application",
+			"calls failed with SQLSTATE 40P01 while it held its locks", actionDeadlock))
 	}
 
-	judgeWriteOrder(j)
-	judgeReadOrder(j)
+	return slices.Concat(found, judgeWriteOrder(j), judgeReadOrder(j))
 }
 
-func judgeWriteOrder(j *judgment) {
+func judgeWriteOrder(j *judgment) (found findings) {
 	worst := j.Contention.worstInversion()
 	if worst.victims == 0 {
-		return
+		return found
 	}
 	window := worst.window()
 	cause := fmt.Sprintf("one transaction locks %s and, %s later, %s, which the application writes in the opposite order",
@@ -72,13 +71,14 @@ func judgeWriteOrder(j *judgment) {
 	switch {
 	case verdict == rehearsal.Pass && HasDeadlock(j.Runs[MigrationRun]): // the test has met one, however unlikely
 	case verdict == rehearsal.Pass:
-		j.addDetail("%s; a deadlock is unlikely, unless its transactions are slow or its traffic rises", cause)
+		found.remark("%s; a deadlock is unlikely, unless its transactions are slow or its traffic rises", cause)
 	case worst.later.givesUpWithin(deadlockTimeout - window):
-		j.addDetail("%s; the migration is likely to time out there, which prevents a deadlock", cause)
+		found.remark("%s; the migration is likely to time out there, which prevents a deadlock", cause)
 	default:
-		j.object("deadlock", objection{verdict, "the migration is likely to deadlock with the application",
-			fmt.Sprintf("%s, %.1f times in such a period", cause, worst.victims), actionDeadlock})
+		found.add(objection(verdict, "the migration is likely to deadlock with the application",
+			fmt.Sprintf("%s, %.1f times in such a period", cause, worst.victims), actionDeadlock))
 	}
+	return found
 }
 
 // HasDeadlock reports whether a call of a run failed with a deadlock. The run may be nil.

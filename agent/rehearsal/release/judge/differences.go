@@ -85,9 +85,9 @@ func (r *Record) TouchesIncompleteRows() bool {
 	return len(r.Steps) > 0 && len(incomplete.NamedIn(r.touchedNames())) > 0
 }
 
-func doubtAbout(differences difference.Record, cause string) objection {
-	return objection{rehearsal.Unknown, "the instance differs from production where it matters",
-		rehearsal.Notes{differences.String(), cause}.String(), differences[0].Remedy()}
+func doubtAbout(differences difference.Record, cause string) finding {
+	return objection(rehearsal.Unknown, "the instance differs from production where it matters",
+		rehearsal.Notes{differences.String(), cause}.String(), differences[0].Remedy())
 }
 
 // changedDuringTest returns the differences that have arisen on the primary since the test began.
@@ -99,12 +99,12 @@ func (r *Record) changedDuringTest() difference.Record {
 	return r.DifferencesAfter.Of(difference.OutdatedSchema).Filter(func(d difference.Difference) bool { return !known[d.String()] })
 }
 
-// questionResult returns the objection that replaces a result if the instance's schema could have caused that result.
-func questionResult(j *judgment, result objection) objection {
+// questionResult returns the doubt that replaces a result if the instance's schema could have caused that result.
+func (j *judgment) questionResult(result finding) (doubt finding, isDoubted bool) {
 	names := j.touchedNames()
-	if result.verdict != rehearsal.Pass {
-		for _, s := range slices.Concat(j.covered.failed, j.covered.unjudged) {
-			if s.verdict == result.verdict {
+	if result.Verdict != rehearsal.Pass {
+		for _, s := range slices.Concat(j.covered.failed, j.covered.unjudged, j.covered.unaffected) {
+			if s.verdict == result.Verdict {
 				maps.Copy(names, s.query.Names)
 				break
 			}
@@ -113,84 +113,83 @@ func questionResult(j *judgment, result objection) objection {
 
 	if j.NewStatements != nil {
 		for _, f := range j.NewStatements.Findings {
-			if f.Verdict == result.verdict {
+			if f.Verdict == result.Verdict {
 				maps.Copy(names, f.Names)
 			}
 		}
 	}
 
 	causes := j.Differences.OutdatedFor(names)
-	if j.refused {
+	if j.isAborted {
 		causes = append(causes, j.Differences.Of(difference.Omitted).NamedIn(j.namesOfStep(j.ErrStep))...)
 	}
 	deployed := j.changedDuringTest().OutdatedFor(names)
 	if len(causes)+len(deployed) == 0 || j.neverConnected() {
-		return result
-	}
-	if result.cause != "" {
-		j.addDetail("on this instance, %s: %s", result.summary, result.cause)
+		return finding{}, false
 	}
 	if len(causes) == 0 {
-		return objection{rehearsal.Unknown, "production may have changed during the test where it matters", deployed.String(),
-			"Run the test again. " + deployed[0].Remedy()}
+		return objection(rehearsal.Unknown, "production may have changed during the test where it matters", deployed.String(),
+			"Run the test again. "+deployed[0].Remedy()), true
 	}
-	return doubtAbout(causes, "")
+	return doubtAbout(causes, ""), true
 }
 
-// judgeDifferences prevents a pass that may be due to the instance's rows.
-func judgeDifferences(j *judgment) {
-	touched := j.Differences.NamedIn(j.touchedNames())
+func (r *Record) touchedDifferences() difference.Record {
+	return r.Differences.NamedIn(r.touchedNames())
+}
+
+// checkDifferences prevents a pass that may be due to the instance's rows.
+func checkDifferences(j *judgment) (found findings) {
+	touched := j.touchedDifferences()
 	for _, kind := range []difference.Kind{difference.Sample, difference.NotGrown, difference.Excluded, difference.Omitted,
 		difference.BrokenRule, difference.PartitionsEnd} {
 		if some := touched.Of(kind); len(some) > 0 {
-			j.addDetail("measured on an instance in which %s", some)
+			found.remark("measured on an instance in which %s", some)
 		}
 	}
 	for _, d := range j.Differences.Of(difference.Omitted).On("") {
 		if d.Object == "" { // concerns the whole instance
-			j.addDetail("%s", d)
+			found.remark("%s", d)
 		}
 	}
 	changesValues := func(table TableChange) bool { return table.Written || table.Altered != nil }
 	if !j.BuiltAt.IsZero() && slices.ContainsFunc(j.Changed, changesValues) {
-		j.addDetail("the instance was built at %s, and may lack values that were written since",
+		found.remark("the instance was built at %s, and may lack values that were written since",
 			formatTime(j.BuiltAt))
 	}
-	if len(touched) == 0 || j.refused {
-		return
+	if len(touched) == 0 || j.isAborted {
+		return found
 	}
 	if j.Kind.ChangesServer() {
-		judgeServerAtFullSize(j, touched)
-		return
+		return append(found, judgeServerAtFullSize(j, touched)...)
 	}
 
 	for i, s := range j.Steps {
 		hiding := touched.NamedIn(j.TablesUsedBy(i)).Filter(func(d difference.Difference) bool { return j.mayHideFault(d, i) })
 		if len(hiding) > 0 {
-			j.object(phaseDifference, doubtAbout(hiding, rehearsal.OneLine(s.Text)+" depends on the real rows"))
+			found.add(doubtAbout(hiding, rehearsal.OneLine(s.Text)+" depends on the real rows").at(i))
 			break
 		}
 	}
-	estimateFullSize(j, touched)
-	judgeLocksAtFullSize(j, touched)
-	judgeIndexesAtFullSize(j, touched)
-	judgeHiddenLosses(j)
+	return slices.Concat(found, j.judgeQuadraticSteps(), j.judgeLocksAtFullSize(touched, blocks{}),
+		judgeIndexesAtFullSize(j, touched), judgeHiddenLosses(j))
 }
 
 // judgeHiddenLosses objects if the migration may destroy data that the load reads, and that the instance lacks.
-func judgeHiddenLosses(j *judgment) {
+func judgeHiddenLosses(j *judgment) (found findings) {
 	for _, table := range j.Changed {
 		for _, d := range j.Differences.On(table.Schema + "." + table.Name) {
 			for _, column := range j.hiddenLosses(d, table) {
 				if j.loadReads(table, column) && !j.allowsLoss(table, column) {
 					o := doubtAbout(difference.Record{d}, "data of "+table.qualify(column)+" may be lost")
-					o.action += " If a loss is intended, acknowledge it with allow-loss."
-					j.object(phaseDifference, o)
-					return
+					o.Next += " If a loss is intended, acknowledge it with allow-loss."
+					found.add(o)
+					return found
 				}
 			}
 		}
 	}
+	return found
 }
 
 // hiddenLosses returns the columns whose loss a difference could hide. "" stands for whole rows.
@@ -248,7 +247,7 @@ func (r *Record) mayHideFault(d difference.Difference, step int) bool {
 
 // judgeIndexesAtFullSize objects if a statement's table loses an index, and is too small here to show the effect. A sample
 // shows it, because it has the plans of the full table.
-func judgeIndexesAtFullSize(j *judgment, touched difference.Record) {
+func judgeIndexesAtFullSize(j *judgment, touched difference.Record) (found findings) {
 	tooSmall := touched.Filter(func(d difference.Difference) bool {
 		return d.LacksAllRows() || (d.Kind == difference.NotGrown && d.FullRows > workMargin*rowsPerBuffer)
 	})
@@ -262,8 +261,9 @@ func judgeIndexesAtFullSize(j *judgment, touched difference.Record) {
 		}
 	}
 	if causes := tooSmall.NamedIn(j.Owners.WithTables(lost)); len(causes) > 0 {
-		j.object(phaseDifference, doubtAbout(causes, "the application may need the index that the migration drops"))
+		found.add(doubtAbout(causes, "the application may need the index that the migration drops"))
 	}
+	return found
 }
 
 // dependsOnVolume reports whether a setting takes effect only from some amount of data, even if all plans stay the same.
@@ -273,11 +273,11 @@ func dependsOnVolume(setting string) bool {
 }
 
 // judgeServerAtFullSize objects if a setting or a new plan could harm the load only on complete tables.
-func judgeServerAtFullSize(j *judgment, touched difference.Record) {
+func judgeServerAtFullSize(j *judgment, touched difference.Record) (found findings) {
 	incomplete := touched.Filter(difference.Difference.LacksRows)
 	if i := slices.IndexFunc(j.SettingNames, dependsOnVolume); i >= 0 && len(incomplete) > 0 {
-		j.object(phaseDifference, doubtAbout(incomplete, "the effect of "+j.SettingNames[i]+" depends on the number of rows"))
-		return
+		found.add(doubtAbout(incomplete, "the effect of "+j.SettingNames[i]+" depends on the number of rows"))
+		return found
 	}
 
 	for _, i := range slices.Sorted(maps.Keys(j.Compared)) {
@@ -286,8 +286,9 @@ func judgeServerAtFullSize(j *judgment, touched difference.Record) {
 			continue
 		}
 		if causes := j.differencesFor(c).Filter(difference.Difference.LacksRows); len(causes) > 0 {
-			j.object(phaseDifference, doubtAbout(causes, rehearsal.OneLine(c.Before.Text)+" has a new plan"))
-			return
+			found.add(doubtAbout(causes, rehearsal.OneLine(c.Before.Text)+" has a new plan"))
+			return found
 		}
 	}
+	return found
 }

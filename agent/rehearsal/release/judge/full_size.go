@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"foreshadow/agent/orchestrator/difference"
@@ -143,11 +142,12 @@ func holdAtFullSize(j *judgment, h LockHold, steps []scaling) (held estimate, fi
 	return held, first
 }
 
-// judgeLocksAtFullSize fails a lock whose whole range exceeds the limit, and doubts one whose range includes the limit.
-func judgeLocksAtFullSize(j *judgment, touched difference.Record) {
+// judgeLocksAtFullSize adds a lock whose whole range exceeds the limit to certain. If there is none, it returns a doubt about
+// the first one whose range includes the limit.
+func (j *judgment) judgeLocksAtFullSize(touched difference.Record, certain blocks) findings {
 	steps := scalings(j, touched)
 	limit := rehearsal.Milliseconds(j.MaxBlock)
-	var doubts []objection
+	var doubts findings
 	for _, h := range j.holdsByStrength() {
 		held, cause := holdAtFullSize(j, h, steps)
 		if cause == nil || held.high <= limit {
@@ -157,7 +157,7 @@ func judgeLocksAtFullSize(j *judgment, touched difference.Record) {
 		rows := cause.bytes(max(1, h.Rows))
 		h.Rows = int64(rows.low)
 		if what := j.blockedBy(h); what != "" && held.low > limit && cause.isSample() {
-			j.recordBlock(h.Step, rehearsal.Fail, fmt.Sprintf("blocks %s at full size, holding %s on %s for an estimated %s",
+			certain.add(h.Step, rehearsal.Fail, fmt.Sprintf("blocks %s at full size, holding %s on %s for an estimated %s",
 				what, h.Mode, h.Relation, held.format(units.Milliseconds)))
 			continue
 		}
@@ -172,31 +172,55 @@ func judgeLocksAtFullSize(j *judgment, touched difference.Record) {
 		}
 		doubts = append(doubts, doubtAbout(difference.Record{cause.table}, fmt.Sprintf(
 			"at full size, %s would hold %s on %s for about %s", rehearsal.OneLine(j.Steps[h.Step].Text), h.Mode,
-			h.Relation, duration)))
+			h.Relation, duration)).at(h.Step))
 	}
 
-	if len(doubts) > 0 && j.blockingStep(rehearsal.Fail) < 0 {
-		j.object(phaseDifference, doubts[0])
+	if len(certain) > 0 {
+		return nil
 	}
+	return doubts[:min(len(doubts), 1)]
 }
 
-// estimateFullSize reports what a migration that was measured on a sample takes on complete tables.
-func estimateFullSize(j *judgment, touched difference.Record) {
-	steps := scalings(j, touched.Of(difference.Sample))
-	if !slices.ContainsFunc(steps, scaling.isSample) || j.Needs == nil {
-		return
-	}
-
+// judgeQuadraticSteps doubts a step whose duration on complete tables does not follow from that on a sample.
+func (j *judgment) judgeQuadraticSteps() findings {
+	steps := scalings(j, j.touchedDifferences().Of(difference.Sample))
 	for i, s := range j.Steps {
 		if s.Quadratic && steps[i].isSample() {
-			o := doubtAbout(difference.Record{steps[i].table}, "at full size, "+rehearsal.OneLine(s.Text)+
-				" may scan a table for each row, so its duration cannot be estimated")
-			o.action = "Rewrite the subquery as a join or with NOT EXISTS, or index its condition. " + o.action
-			j.object(phaseDifference, o)
-			return
+			f := doubtAbout(difference.Record{steps[i].table}, "at full size, "+rehearsal.OneLine(s.Text)+
+				" may scan a table for each row, so its duration cannot be estimated").at(i)
+			f.Next = "Rewrite the subquery as a join or with NOT EXISTS, or index its condition. " + f.Next
+			return findings{f}
 		}
 	}
+	return nil
+}
 
+// fullSizeEstimate is what a migration that was measured on a sample takes on complete tables.
+type fullSizeEstimate struct {
+	total     rehearsal.Step
+	needs     rehearsal.Needs
+	durations map[int]estimate // of the steps that grow
+}
+
+// addFullSize adds the estimate to the report, and returns the sentence that ends the reason.
+func (p *report) addFullSize() string {
+	p.result.Needs = &p.fullSize.needs
+	p.lines = append(p.lines, p.fullSize.total)
+	for i, duration := range p.fullSize.durations {
+		line := &p.result.Steps[i]
+		line.Detail = rehearsal.Notes{"an estimated " + duration.format(units.Milliseconds) + " at full size", line.Detail}.String()
+	}
+	return "Full size, " + p.fullSize.total.Detail + "."
+}
+
+// estimateFullSize returns nil if there is nothing to estimate, or if that is impossible.
+func (j *judgment) estimateFullSize() *fullSizeEstimate {
+	steps := scalings(j, j.touchedDifferences().Of(difference.Sample))
+	if !slices.ContainsFunc(steps, scaling.isSample) || j.Needs == nil || j.isAborted || j.judgeQuadraticSteps() != nil {
+		return nil
+	}
+
+	durations := map[int]estimate{}
 	var duration, wal, rewritten, written, peak estimate
 	var weights int64
 	var measuredWAL, share float64 = 0, 1
@@ -208,8 +232,7 @@ func estimateFullSize(j *judgment, touched difference.Record) {
 		measuredWAL += float64(s.WAL)
 		share = min(share, 1/steps[i].rowFactor())
 		if steps[i].isSample() {
-			line := &j.report.Steps[i]
-			line.Detail = rehearsal.Notes{line.Detail, "an estimated " + own.format(units.Milliseconds) + " at full size"}.String()
+			durations[i] = own
 		}
 
 		// Disk usage is measured for the whole migration, so each step's factor counts by what the step has written.
@@ -230,13 +253,11 @@ func estimateFullSize(j *judgment, touched difference.Record) {
 	if needs.ReplicaLag > 0 {
 		needs.ReplicaLag *= wal.expected / measuredWAL
 	}
-	j.report.Needs = &needs
 
 	total := rehearsal.NewStep(PhaseFullSize, time.Duration(duration.expected*float64(time.Millisecond)))
 	total.WAL = int64(wal.expected)
 	total.Rewritten = int64(rewritten.expected)
 	total.Detail = fmt.Sprintf("estimated from a sample of %.3g%%: %s, %s of disk, %s of WAL", 100*share,
 		duration.format(units.Milliseconds), peak.format(units.Size), wal.format(units.Size))
-	j.checks = append(j.checks, total)
-	j.fullSize = strings.Replace(total.Detail, "estimated", "Full size, estimated", 1) + "."
+	return &fullSizeEstimate{total, needs, durations}
 }

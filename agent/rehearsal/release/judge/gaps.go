@@ -13,9 +13,9 @@ type Gap struct {
 	Relation, Column string // as in workload.Use
 }
 
-// judgeGaps fails a migration that removes for a moment what a frequent statement uses, whether or not a call was due.
+// checkGaps fails a migration that removes for a moment what a frequent statement uses, whether or not a call was due.
 // A statement without a forecast rate is unlikely to meet the gap.
-func judgeGaps(j *judgment) {
+func checkGaps(j *judgment) (found findings) {
 	var remark string
 	for _, gap := range j.Gaps {
 		name := gap.Relation
@@ -33,15 +33,16 @@ func judgeGaps(j *judgment) {
 
 			cause := name + " does not exist between two transactions of the migration"
 			if j.Projection.Statements[i].Rate > 0 {
-				j.object("missing object", objection{rehearsal.Fail, "the application fails while the migration runs", cause,
-					"Remove and restore it in one transaction."})
-				return
+				found.add(objection(rehearsal.Fail, "the application fails while the migration runs", cause,
+					"Remove and restore it in one transaction."))
+				return found
 			}
 			remark = cause
 		}
 	}
 
 	if remark != "" {
-		j.addDetail("%s, so a rare statement could fail meanwhile", remark)
+		found.remark("%s, so a rare statement could fail meanwhile", remark)
 	}
+	return found
 }

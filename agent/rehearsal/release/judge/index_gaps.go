@@ -10,9 +10,9 @@ import (
 	"foreshadow/sql/units"
 )
 
-// judgeIndexGaps objects if a frequent statement loses its index before the replacement is built. The statement is not
+// checkIndexGaps objects if a frequent statement loses its index before the replacement is built. The statement is not
 // called in that state, where another index may serve it, so the verdict is unknown.
-func judgeIndexGaps(j *judgment) {
+func checkIndexGaps(j *judgment) (found findings) {
 	for _, i := range slices.Sorted(maps.Keys(j.Compared)) {
 		c := j.Compared[i]
 		if c.Kind != Replayed || j.Projection.Statements[i].Rate == 0 {
@@ -24,13 +24,14 @@ func judgeIndexGaps(j *judgment) {
 			if missing <= rehearsal.Milliseconds(j.MaxBlock) || !c.usesReplacementOf(index) {
 				continue
 			}
-			j.object("missing index", objection{rehearsal.Unknown, "the application may be slow while the migration runs",
+			found.add(objection(rehearsal.Unknown, "the application may be slow while the migration runs",
 				fmt.Sprintf("it uses index %s, which is dropped %s before the new indexes of its table are ready", index,
 					units.Milliseconds(missing)),
-				"Build the replacement under another name first, and drop the old index afterward."})
-			return
+				"Build the replacement under another name first, and drop the old index afterward."))
+			return found
 		}
 	}
+	return found
 }
 
 func indexesOfPlan(p *workload.Probe) (names []string) {

@@ -3,9 +3,6 @@
 package judge
 
 import (
-	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"foreshadow/agent/rehearsal"
@@ -36,131 +33,39 @@ type Result struct {
 	UnsafeStatement string
 }
 
-// judgment holds the state of one call of Decide.
+// judgment is a record with what several checks derive from it. Checks only read it.
 type judgment struct {
 	Record
 	Limits
-	report  Result
-	refused bool             // the migration's own error has aborted it
-	blocks  map[int]string   // by step, how it blocks the load
-	checks  []rehearsal.Step // the lines of the report that follow the migration's steps
-	covered coverage
-
-	influences map[int]influence   // by statement
-	replayed   *rehearsal.Fidelity // of the statements that the change can affect; nil without a load
-
-	stepsAtFault map[string]int // by the summary of a failure whose cause names no step
-
-	objections []objection // other than blocking steps and failed statements
-	details    []string
-	unchecked  rehearsal.Notes // the checks that applied, but could not run
-	warning    string          // sentences that follow a pass
-	fullSize   string          // the sentence with the estimates from a sample, which ends the reason
-
-	remarksOnQueue bool // one of the details names a lock request that may wait
+	isAborted  bool              // by the migration's own error
+	influences map[int]influence // by statement
+	covered    coverage
+	fullSize   *fullSizeEstimate // nil unless the migration was measured on a sample
 }
 
-// Decide judges a record, which it does not modify.
-func Decide(record Record, limits Limits) Result {
-	j := judgment{Record: record, Limits: limits, blocks: map[int]string{}, influences: map[int]influence{},
-		stepsAtFault: map[string]int{}}
+func newJudgment(record Record, limits Limits) *judgment {
+	j := &judgment{Record: record, Limits: limits, isAborted: record.isAbortedByError(), influences: map[int]influence{}}
 	reach := newReach(&record)
 	for i, c := range record.Compared {
 		j.influences[i] = reach.influenceOn(c)
 	}
-
-	p := &j.report
-	p.Needs = j.Needs
-	for _, s := range j.Steps {
-		p.Steps = append(p.Steps, s.Step)
-	}
-
-	if j.Kind != QueriesOnly {
-		j.judgeChange()
-	}
-	judgeNewStatements(&j)
-
-	decisive := questionResult(&j, j.decisiveObjection())
-	p.Verdict = decisive.verdict
-	p.Reason = decisive.String()
-	if p.Verdict == rehearsal.Pass {
-		p.Reason += j.uncheckedSentence() + j.warning
-	}
-	p.Reason = strings.TrimSpace(p.Reason + " " + j.fullSize)
-
-	j.blameStep(decisive)
-	for i, problem := range j.blocks {
-		p.Steps[i].Detail = rehearsal.Notes{p.Steps[i].Detail, problem}.String()
-	}
-	j.listStatements(j.covered.failed)
-	j.listStatements(j.covered.unjudged)
-	if more := j.Projection.Textless; more > 0 && j.Kind != QueriesOnly {
-		j.addCheck(PhaseStatement, fmt.Sprint(more, " more"), rehearsal.Unknown,
-			"the agent has not read their texts; see foreshadow status")
-	}
-	j.reportDetails()
-	p.Steps = append(p.Steps, j.checks...)
-	return *p
+	j.covered = j.judgeStatements()
+	j.fullSize = j.estimateFullSize()
+	return j
 }
 
-// judgeChange judges the change itself, and its effect on the statements that production runs.
-func (j *judgment) judgeChange() {
-	switch j.Kind {
-	case Script:
-		j.judgeScript()
-	case Command:
-		j.judgeCommand()
-	default:
-		j.judgeServer()
+// Decide judges a record, which it does not modify.
+func Decide(record Record, limits Limits) Result {
+	j := newJudgment(record, limits)
+	report := newReport(j)
+	for _, c := range checks {
+		if !j.isIn(c.scope) {
+			continue
+		}
+		for _, f := range c.run(j) {
+			f.Check = c.name
+			report.add(f, c.phase)
+		}
 	}
-	judgeConstraints(j)
-	judgeLosses(j)
-	j.judgeLocks()
-	j.reportRuns()
-	j.judgeStatements()
-	judgePrivileges(j)
-	j.noteUnchecked("the states that a statement writes", (*Comparison).statesUnavailable)
-	judgePreparedStatements(j)
-	judgeGaps(j)
-	judgeIndexGaps(j)
-	judgeDifferences(j)
-	judgeSameNames(j)
-	judgeSharedIDs(j)
-	j.judgeCoverage()
-}
-
-func (j *judgment) addCheck(phase, text, verdict, detail string) {
-	check := rehearsal.NewCheck(phase, verdict, detail)
-	check.Text = text
-	j.checks = append(j.checks, check)
-}
-
-// reportDetails adds the remarks that do not affect the verdict.
-func (j *judgment) reportDetails() {
-	covered := j.covered
-	compared := len(j.Compared) > 0
-	var n rehearsal.Notes
-	n.AddIf(compared, "%s", covered)
-	if checks := j.completedChecks(); j.report.Verdict == rehearsal.Pass && len(checks) > 0 {
-		n = append(n, "also checked "+checks.String())
-	}
-	n.AddIf(j.Remembered > 0, "statements whose baseline is from an earlier test: %d", j.Remembered)
-	n = append(n, j.Durations...)
-
-	sentChanges := slices.ContainsFunc(j.Steps, func(s Step) bool { return s.IsChange })
-	n.AddIf(j.Kind == Command && j.CommandSucceeded() && !sentChanges,
-		"the command sent only queries, so it may have had no migration to apply")
-	if j.report.Verdict == rehearsal.Pass && !j.remarksOnQueue {
-		n.AddIf(j.needsLockTimeout(), "an unusually long transaction would make calls queue, so set lock_timeout")
-	}
-	n.AddIf(j.Kind.ChangesServer() && compared, "statements with a changed plan: %d; with compared results: %d of %d",
-		covered.replanned, covered.results, covered.total)
-	if needs := j.report.Needs; needs != nil && (needs.DiskPeak >= notableDisk || needs.ReplicaLag >= 1) {
-		n.AddIf(j.fullSize == "", "%s", needs)
-		n.AddIf(j.fullSize != "", "by the estimate for the full size, %s", needs)
-	}
-
-	for _, detail := range append(n, j.details...) {
-		j.addCheck(rehearsal.PhaseDetail, "", "", detail)
-	}
+	return report.finish()
 }

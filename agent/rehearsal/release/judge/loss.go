@@ -53,35 +53,36 @@ const (
 const actionLoss = "Change the migration to keep the data. If the loss is intended, add the comment " +
 	"/* foreshadow: allow-loss {names} */ to the migration, or give --allow-loss {literal} (in SQL, allow_loss = {literal})."
 
-// judgeLosses fails a migration that destroys data that the load reads. What it drops is only noted, because the
+// checkLosses fails a migration that destroys data that the load reads. What it drops is only noted, because the
 // statements that need it fail anyway.
-func judgeLosses(j *judgment) {
+func checkLosses(j *judgment) (found findings) {
 	const summary = "the migration loses data that the application reads"
 	var causes rehearsal.Notes
 	var names []string
+	step := noStep
 	for _, table := range j.Changed {
-		reportUncompared(j, table)
+		found.add(reportUncompared(j, table)...)
 		if table.Err != nil {
 			continue
 		}
 
 		for _, conversion := range table.Converted {
 			if j.loadReads(table, conversion.Column) && !j.allowsLoss(table, conversion.Column) {
-				j.unchecked = append(j.unchecked, "whether the application can use the new values, as "+table.describe(conversion))
+				found.note(notChecked, "whether the application can use the new values, as %s", table.describe(conversion))
 			} else {
-				j.addDetail("%s", table.describe(conversion))
+				found.remark("%s", table.describe(conversion))
 			}
 		}
 		for _, loss := range table.Losses {
 			cause := table.describe(loss)
 			switch {
 			case j.allowsLoss(table, loss.Column):
-				j.addDetail("%s, as acknowledged", cause)
+				found.remark("%s, as acknowledged", cause)
 			case !j.loadReads(table, loss.Column):
-				j.addDetail("%s, which no statement of the load reads", cause)
+				found.remark("%s, which no statement of the load reads", cause)
 			default:
 				if len(causes) == 0 {
-					j.stepsAtFault[summary] = j.stepThatLost(table, loss.Column)
+					step = j.stepThatLost(table, loss.Column)
 				}
 				causes = append(causes, cause)
 				names = append(names, table.qualify(loss.Column))
@@ -90,28 +91,31 @@ func judgeLosses(j *judgment) {
 	}
 
 	if list := strings.Join(names, ", "); list != "" {
-		j.object("lost data", objection{rehearsal.Fail, summary,
-			causes.String(), quote.Fill(actionLoss, quote.Fields{"names": list, "literal": quote.Standard(list)})})
+		f := objection(rehearsal.Fail, summary,
+			causes.String(), quote.Fill(actionLoss, quote.Fields{"names": list, "literal": quote.Standard(list)})).at(step)
+		f.blamesStep = true
+		found.add(f)
 	}
+	return found
 }
 
 // reportUncompared reports the data of a table whose values were not compared.
-func reportUncompared(j *judgment, table TableChange) {
+func reportUncompared(j *judgment, table TableChange) (found findings) {
 	name := table.qualify("")
 	if table.Dropped {
-		j.addDetail("the migration drops table %s with its rows", name)
-		return
+		found.remark("the migration drops table %s with its rows", name)
+		return found
 	}
 	for _, column := range table.DroppedColumns {
-		j.addDetail("the migration drops column %s with its values", table.qualify(column))
+		found.remark("the migration drops column %s with its values", table.qualify(column))
 	}
 
 	if table.Err == nil {
 		if table.Unpaired > 0 {
-			j.addDetail("%d changed rows of %s have a new primary key or none, so their values were only counted",
+			found.remark("%d changed rows of %s have a new primary key or none, so their values were only counted",
 				table.Unpaired, name)
 		}
-		return
+		return found
 	}
 
 	cause := table.Err.Error()
@@ -120,11 +124,12 @@ func reportUncompared(j *judgment, table TableChange) {
 	}
 	cause = "the rows of " + name + " could not be compared: " + cause
 	if j.allowsLoss(table, "") || !j.loadReads(table, "") {
-		j.addDetail("%s", cause)
-		return
+		found.remark("%s", cause)
+		return found
 	}
-	j.object("lost data", objection{rehearsal.Unknown, "the migration may lose data", cause,
-		"Run the test again while nothing changes that table on the instance."})
+	found.add(objection(rehearsal.Unknown, "the migration may lose data", cause,
+		"Run the test again while nothing changes that table on the instance."))
+	return found
 }
 
 func (t TableChange) describe(loss Loss) string {

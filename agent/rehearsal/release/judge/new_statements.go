@@ -19,27 +19,35 @@ const PhaseQuery = "query"
 // storedQueries limits the new statements in a report. Those that pass come last.
 const storedQueries = 1000
 
-// judgeNewStatements adds the findings on the statements that production does not run yet.
-func judgeNewStatements(j *judgment) {
-	if j.NewStatements == nil {
+// addNewStatements adds the calls of the statements that production does not run yet.
+func (p *report) addNewStatements() {
+	if p.NewStatements == nil {
 		return
 	}
-	findings := j.NewStatements.Findings
-	for _, f := range findings[:min(len(findings), storedQueries)] {
+	all := p.NewStatements.Findings
+	for _, f := range all[:min(len(all), storedQueries)] {
 		if f.Unchecked != "" {
 			f.Notes = append(slices.Clone(f.Notes), "it is one of the unchecked statements "+f.Unchecked)
 		}
-		j.report.Queries = append(j.report.Queries, f.Query)
+		p.result.Queries = append(p.result.Queries, f.Query)
 		line := f.Calls
 		line.Phase = "after"
 		line.Text = f.Text
 		line.Note = "new statement"
-		j.report.Statements = append(j.report.Statements, line)
+		p.result.Statements = append(p.result.Statements, line)
+	}
+}
+
+// checkNewStatements objects to the first new statement of each verdict.
+func checkNewStatements(j *judgment) (found findings) {
+	if j.NewStatements == nil {
+		return nil
 	}
 
+	all := j.NewStatements.Findings
 	byVerdict := map[string][]queries.Finding{}
 	unchecked := map[string][]int{} // lines by reason
-	for _, f := range findings {
+	for _, f := range all {
 		if f.Verdict != rehearsal.Pass || len(f.Notes) > 0 {
 			byVerdict[f.Verdict] = append(byVerdict[f.Verdict], f)
 		}
@@ -48,23 +56,26 @@ func judgeNewStatements(j *judgment) {
 		}
 	}
 	for _, verdict := range []string{rehearsal.Fail, rehearsal.Unknown, rehearsal.Pass} {
-		listNewStatements(j, byVerdict[verdict])
+		found.add(listNewStatements(byVerdict[verdict])...)
 		if verdict != rehearsal.Pass && len(byVerdict[verdict]) > 0 {
-			j.objections = append(j.objections, objectToNewStatements(byVerdict[verdict]))
+			found.add(objectToNewStatements(byVerdict[verdict]))
 		}
 	}
 
 	for _, reason := range slices.Sorted(maps.Keys(unchecked)) {
 		lines := unchecked[reason]
-		j.unchecked = append(j.unchecked, "the work of "+count(len(lines), "new statement")+" "+reason+listLines(lines))
+		found.note(notChecked, "the work of %s %s%s", count(len(lines), "new statement"), reason, listLines(lines))
 	}
-	j.unchecked.AddIf(j.NewStatements.Procedures > 0, "%s with CALL or DO", count(j.NewStatements.Procedures, "new statement"))
-	j.addDetail("%s", summarizeNewStatements(j.NewStatements))
+	if n := j.NewStatements.Procedures; n > 0 {
+		found.note(notChecked, "%s with CALL or DO", count(n, "new statement"))
+	}
+	found.remark("%s", summarizeNewStatements(j.NewStatements))
 
-	if len(findings) == 0 && j.NewStatements.Omitted[queries.InProduction] == 0 {
-		j.objections = append(j.objections, objection{rehearsal.Unknown, "the new statements could not be judged",
-			"the file has no statement of the application", "Check that the test suite has run its tests."})
+	if len(all) == 0 && j.NewStatements.Omitted[queries.InProduction] == 0 {
+		found.add(objection(rehearsal.Unknown, "the new statements could not be judged",
+			"the file has no statement of the application", "Check that the test suite has run its tests."))
 	}
+	return found
 }
 
 // listLines returns the first lines of the file in parentheses. Statements with a rate have the line 0.
@@ -101,30 +112,31 @@ func summarizeNewStatements(result *queries.Result) string {
 	return summary.String()
 }
 
-func objectToNewStatements(findings []queries.Finding) objection {
-	first := findings[0]
+func objectToNewStatements(all []queries.Finding) finding {
+	first := all[0]
 	cause := rehearsal.Notes{rehearsal.OneLine(first.Text) + " " + first.Cause}
-	cause.AddIf(len(findings) > 1, "%d new statements are affected", len(findings))
+	cause.AddIf(len(all) > 1, "%d new statements are affected", len(all))
 
-	o := objection{verdict: first.Verdict, summary: "a new statement could not be judged", cause: cause.String(),
-		action: fmt.Sprintf("%s To accept it, add %s to %s.", first.Action, first.Dismissal, dismiss.File)}
+	o := objection(first.Verdict, "a new statement could not be judged", cause.String(),
+		fmt.Sprintf("%s To accept it, add %s to %s.", first.Action, first.Dismissal, dismiss.File)).dismissedBy(first.Dismissal)
 	if first.Verdict == rehearsal.Fail {
-		o.summary = "a new statement is rejected or reads too much"
+		o.Summary = "a new statement is rejected or reads too much"
 	}
 	return o
 }
 
-func listNewStatements(j *judgment, findings []queries.Finding) {
-	for _, f := range findings[:min(len(findings), listedStatements)] {
+func listNewStatements(all []queries.Finding) (found findings) {
+	for _, f := range all[:min(len(all), listedStatements)] {
 		if f.Line == 0 {
-			j.addCheck(PhaseStatement, rehearsal.OneLine(f.Text), f.Verdict, describeQuery(f.Query).String())
+			found.list(PhaseStatement, rehearsal.OneLine(f.Text), f.Verdict, describeQuery(f.Query).String())
 		} else {
-			j.addCheck(PhaseQuery, rehearsal.OneLine(f.Text), f.Verdict, strings.Join(describeQuery(f.Query), "\n"))
+			found.list(PhaseQuery, rehearsal.OneLine(f.Text), f.Verdict, strings.Join(describeQuery(f.Query), "\n"))
 		}
 	}
-	if more := len(findings) - listedStatements; more > 0 {
-		j.addCheck(PhaseQuery, fmt.Sprint(more, " more"), findings[0].Verdict, "see --format json, or foreshadow.rehearsal_queries")
+	if more := len(all) - listedStatements; more > 0 {
+		found.list(PhaseQuery, fmt.Sprint(more, " more"), all[0].Verdict, "see --format json, or foreshadow.rehearsal_queries")
 	}
+	return found
 }
 
 // describeQuery returns the cause, the evidence and the fix.

@@ -17,19 +17,29 @@ import (
 
 const notApplied = "the migration was not applied completely"
 
-// judgeScript decides whether the script has applied its migration to the copy.
-func (j *judgment) judgeScript() {
-	j.refused = j.Err != nil && !j.FailedByOmission()
-	if j.refused { // errors that were retried are only noted
-		j.report.Steps[j.ErrStep].Verdict = rehearsal.Fail
+// isAbortedByError reports whether the migration's own error has ended it. A command's failure is attributed to its
+// latest error.
+func (r *Record) isAbortedByError() bool {
+	if r.Kind == Command {
+		status := r.Command.ExitStatus
+		return r.Err != nil && status != 0 && !wasKilled(status) && !r.neverConnected()
 	}
-	if !j.refused && j.Parsed.OmitsStep() {
-		j.object("omitted step", objection{rehearsal.Unknown, notApplied, risk.OmittedReason, ""})
+	return r.Err != nil && !r.FailedByOmission()
+}
+
+func checkOmittedSteps(j *judgment) (found findings) {
+	if j.Parsed.OmitsStep() {
+		found.add(objection(rehearsal.Unknown, notApplied, risk.OmittedReason, ""))
 	}
+	return found
+}
+
+func checkCommit(j *judgment) (found findings) {
 	if j.Uncommitted {
-		j.object("commit", objection{rehearsal.Unknown, notApplied, "the script ends a transaction without committing it",
-			"End the script with COMMIT."})
+		found.add(objection(rehearsal.Unknown, notApplied, "the script ends a transaction without committing it",
+			"End the script with COMMIT."))
 	}
+	return found
 }
 
 // FailedByOmission reports whether a script's error may be due to a step that its tool could not write as SQL.
@@ -37,34 +47,32 @@ func (r *Record) FailedByOmission() bool {
 	return r.Err != nil && r.Parsed.OmissionExplains(r.Err.Code)
 }
 
-// judgeCommand attributes a command's failure to its latest error, if it has one.
-func (j *judgment) judgeCommand() {
+// checkCommand decides whether a command has applied its migration to the copy.
+func checkCommand(j *judgment) (found findings) {
+	if j.Kind != Command {
+		return nil
+	}
 	if j.neverConnected() {
 		_, reason := j.judgeExit()
-		j.object("command", objection{rehearsal.Unknown, "the command may have changed another database",
-			reason + "; " + j.describePrimarySchema(), "Check the database in the command's own settings. " +
-				"Make the command use DATABASE_URL or the PG* variables, and add --isolate."})
-		return
+		found.add(objection(rehearsal.Unknown, "the command may have changed another database",
+			reason+"; "+j.describePrimarySchema(), "Check the database in the command's own settings. "+
+				"Make the command use DATABASE_URL or the PG* variables, and add --isolate."))
+		return found
 	}
 
-	status := j.Command.ExitStatus
-	j.refused = status != 0 && !wasKilled(status) && j.Err != nil
-	if j.refused {
-		j.report.Steps[j.ErrStep].Verdict = rehearsal.Fail
-		return
-	}
-	if status == 0 {
-		j.judgeIgnoredErrors()
+	if j.Command.ExitStatus == 0 {
+		found = judgeIgnoredErrors(j)
 	}
 	if verdict, reason := j.judgeExit(); verdict != rehearsal.Pass {
-		j.object("command", objection{verdict, notApplied, reason, "Read the command's output, and correct the command."})
+		found.add(objection(verdict, notApplied, reason, "Read the command's output, and correct the command."))
 	}
+	return found
 }
 
 // judgeIgnoredErrors prevents a pass unless the errors are dismissed. Some tools, such as psql, exit with 0 after an error,
 // but a migration can also catch one on purpose. Tools probe for their history table with a query.
-func (j *judgment) judgeIgnoredErrors() {
-	for _, s := range j.Steps {
+func judgeIgnoredErrors(j *judgment) (found findings) {
+	for i, s := range j.Steps {
 		if s.Err == nil || s.Committed || s.IsQuery && s.Err.Code == sqlerr.UndefinedTable {
 			continue
 		}
@@ -72,12 +80,13 @@ func (j *judgment) judgeIgnoredErrors() {
 		cause := "the command ignored an error of " + rehearsal.OneLine(s.Text) + ": " + Refusal(s.Err)
 		id := dismiss.ID("error " + s.Err.Code + " of " + s.Text)
 		if !slices.Contains(j.Dismissed, id) {
-			j.object("command", objection{rehearsal.Unknown, notApplied, cause, fmt.Sprintf("Read the command's output, and "+
-				"correct the command. If the migration expects this error, add %s to %s.", id, dismiss.File)})
-			return
+			found.add(objection(rehearsal.Unknown, notApplied, cause, fmt.Sprintf("Read the command's output, and "+
+				"correct the command. If the migration expects this error, add %s to %s.", id, dismiss.File)).at(i).dismissedBy(id))
+			return found
 		}
-		j.addDetail("%s, which is dismissed", cause)
+		found.remark("%s, which is dismissed", cause)
 	}
+	return found
 }
 
 func (r *Record) neverConnected() bool { return r.Kind == Command && r.Command.Sessions == 0 }
@@ -136,8 +145,8 @@ func (r *Record) judgeExit() (verdict, reason string) {
 	return rehearsal.Pass, ""
 }
 
-// judgeServer fails every obstacle, and checks that the changed server completes as many calls as the baseline.
-func (j *judgment) judgeServer() {
+// checkServer fails every obstacle, and checks that the changed server completes as many calls as the baseline.
+func checkServer(j *judgment) (found findings) {
 	for _, s := range j.ServerSteps {
 		line := rehearsal.NewStep(s.Phase, s.Duration)
 		line.Text = s.Text
@@ -145,49 +154,55 @@ func (j *judgment) judgeServer() {
 		if s.Kind == Obstacle {
 			line.Verdict = rehearsal.Fail
 			cause := fmt.Sprintf("%s: %.600s", strings.TrimSpace(s.Phase+" "+s.Text), s.Detail)
-			j.objections = append(j.objections, objection{rehearsal.Fail, subjects[j.Kind] + " cannot be applied",
-				strings.Join(strings.Fields(cause), " "), "Remove this obstacle, and test again."})
+			found.add(objection(rehearsal.Fail, subjects[j.Kind]+" cannot be applied",
+				strings.Join(strings.Fields(cause), " "), "Remove this obstacle, and test again.").unlisted())
 		}
-		j.checks = append(j.checks, line)
+		found.addLine(line)
 	}
 
 	after, measured := j.Runs[ChangedRun]
 	if !measured {
-		return
+		return found
 	}
 	before := j.Runs[BaselineRun]
 	lost := before.Calls - before.Errors - (after.Calls - after.Errors)
 	if lost <= max(5, before.Calls/20) {
-		return
+		return found
 	}
 
-	o := objection{rehearsal.Fail, "the server completes fewer calls after " + subjects[j.Kind],
+	o := objection(rehearsal.Fail, "the server completes fewer calls after "+subjects[j.Kind],
 		fmt.Sprintf("%d more of %d calls failed or were not answered", lost, after.Intended),
-		"Compare the phases baseline and load in foreshadow.rehearsal_statements."}
+		"Compare the phases baseline and load in foreshadow.rehearsal_statements.")
 	if after.Server.Saturated {
-		o.verdict = rehearsal.Unknown
-		o.cause += ", but the host was saturated"
-		o.action = actionIdleHost
+		o.Verdict = rehearsal.Unknown
+		o.Cause += ", but the host was saturated"
+		o.Next = actionIdleHost
 	}
-	j.object("load", o)
+	found.add(o)
+	return found
 }
 
-// judgeRefusal decides whether the error that has aborted the migration is the migration's fault.
-func (j *judgment) judgeRefusal() objection {
+// checkError decides whether the error that has aborted the migration is the migration's fault.
+func checkError(j *judgment) (found findings) {
+	if !j.isAborted {
+		return nil
+	}
+
 	s := j.Steps[j.ErrStep]
 	cause := rehearsal.OneLine(s.Text) + ": " + s.Detail
-	if obstacle := environmentCause(j.Err, j.MigrationRole); obstacle != "" {
-		j.report.Steps[j.ErrStep].Verdict = rehearsal.Unknown
-		return objection{rehearsal.Unknown, "the migration cannot run on the instance", cause + "; " + obstacle,
-			"Provide what is missing, or apply this step separately."}
+	found = j.judgeDataError(cause)
+	switch obstacle := environmentCause(j.Err, j.MigrationRole); {
+	case obstacle != "":
+		found = findings{objection(rehearsal.Unknown, "the migration cannot run on the instance", cause+"; "+obstacle,
+			"Provide what is missing, or apply this step separately.").at(j.ErrStep)}
+	case len(found) > 0:
+	case j.Err.Code == deadlockDetected:
+		found.add(objection(rehearsal.Fail, "the migration deadlocks with the application", cause, actionDeadlock).at(j.ErrStep))
+	default:
+		found.add(objection(rehearsal.Fail, "the migration ends with an error", cause, "Correct this step.").at(j.ErrStep))
 	}
-	if o, ok := judgeDataError(j, cause); ok {
-		return o
-	}
-	if j.Err.Code == deadlockDetected {
-		return objection{rehearsal.Fail, "the migration deadlocks with the application", cause, actionDeadlock}
-	}
-	return objection{rehearsal.Fail, "the migration ends with an error", cause, "Correct this step."}
+	found[0].marksStep = true
+	return found
 }
 
 // Refusal formats an error without row values.

@@ -21,24 +21,25 @@ const (
 	actionPrepared  = "Restart the application or its pool right after the migration, or make sure that it retries such calls."
 )
 
-// judgePreparedStatements reports changed result types. The calls of a test cannot show their effect, because its sessions
+// checkPreparedStatements reports changed result types. The calls of a test cannot show their effect, because its sessions
 // are new.
-func judgePreparedStatements(j *judgment) {
+func checkPreparedStatements(j *judgment) (found findings) {
 	reshaped := j.covered.reshaped
-	if len(reshaped) == 0 || j.Kind.ChangesServer() {
-		return
+	if len(reshaped) == 0 {
+		return found
 	}
 
 	cause := fmt.Sprintf("the result columns of %s change, such as %s", count(len(reshaped), "statement"),
 		reshaped[0].query.Subject)
 	switch j.Preparation {
 	case KeptPrepared:
-		j.object("prepared statements", objection{rehearsal.Fail, "the migration breaks prepared statements",
-			cause + ", so the next call on each connection " + cachedPlanError,
-			actionPrepared + " Then test it with prepared_statements = off."})
+		found.add(objection(rehearsal.Fail, "the migration breaks prepared statements",
+			cause+", so the next call on each connection "+cachedPlanError,
+			actionPrepared+" Then test it with prepared_statements = off."))
 	case MaybePrepared:
-		j.warning = " Warning: " + cause + ". If a driver keeps it prepared, the next call on each connection " +
-			cachedPlanError + ". " + actionPrepared
+		found.note(warning, "%s. If a driver keeps it prepared, the next call on each connection %s. %s", cause,
+			cachedPlanError, actionPrepared)
 	case NeverPrepared:
 	}
+	return found
 }

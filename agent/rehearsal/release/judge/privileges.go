@@ -12,8 +12,8 @@ import (
 // Privilege is one kind of access that a role can have to a relation.
 type Privilege struct{ Role, Access, Relation string }
 
-// judgePrivileges prevents a pass if a role has lost access to a relation, and its calls cannot show that it needs none.
-func judgePrivileges(j *judgment) {
+// checkPrivileges prevents a pass if a role has lost access to a relation, and its calls cannot show that it needs none.
+func checkPrivileges(j *judgment) (found findings) {
 	var doubts, unneeded []string
 	for _, p := range j.LostPrivileges {
 		loss := fmt.Sprintf("role %q loses %s on %s", p.Role, p.Access, p.Relation)
@@ -30,28 +30,30 @@ func judgePrivileges(j *judgment) {
 		return notes.String()
 	}
 	if len(doubts) > 0 {
-		j.object("privileges", objection{rehearsal.Unknown, "the migration removes a privilege",
-			describe(doubts, ", which its statements may need"), "Grant the privilege again in the migration."})
+		found.add(objection(rehearsal.Unknown, "the migration removes a privilege",
+			describe(doubts, ", which its statements may need"), "Grant the privilege again in the migration."))
 	} else if len(unneeded) > 0 && len(j.covered.failed) == 0 {
-		j.addDetail("%s", describe(unneeded, ", which none of its known statements needs"))
+		found.remark("%s", describe(unneeded, ", which none of its known statements needs"))
 	}
 
-	j.noteUnchecked("the privileges of a statement's own role", func(c *Comparison) string { return c.After.RoleUnavailable })
+	unavailable := func(c *Comparison) string { return c.After.RoleUnavailable }
+	return append(found, j.noteUnchecked("the privileges of a statement's own role", unavailable)...)
 }
 
 // noteUnchecked names a check that was omitted for a statement on whose rows the migration acts. reasonFor returns "" if
 // the check was made.
-func (j *judgment) noteUnchecked(check string, reasonFor func(*Comparison) string) {
+func (j *judgment) noteUnchecked(check string, reasonFor func(*Comparison) string) (found findings) {
 	for _, i := range slices.Sorted(maps.Keys(j.Compared)) {
 		c := j.Compared[i]
 		if c.Kind == NotRun || j.influences[i] != actsOnRows || j.Kind.ChangesServer() {
 			continue
 		}
 		if reason := reasonFor(c); reason != "" {
-			j.unchecked = append(j.unchecked, check+", because "+reason)
-			return
+			found.note(notChecked, "%s, because %s", check, reason)
+			break
 		}
 	}
+	return found
 }
 
 // isReplayedWithout reports whether a role's statements that may need a privilege have been judged under that role.

@@ -44,11 +44,11 @@ const (
 	stuckSeconds   = 60   // the age from which one transaction counts, while it is open
 )
 
-// judgeQueues objects if a lock request would wait for the primary's long transactions, because all later calls on the
+// checkQueues objects if a lock request would wait for the primary's long transactions, because all later calls on the
 // table would wait behind it.
-func judgeQueues(j *judgment) {
+func checkQueues(j *judgment) (found findings) {
 	if j.needsLockTimeout() && len(j.Contention.Ages[series.LockSchema.Name]) == 0 {
-		j.unchecked = append(j.unchecked, "lock queues, because the agent has no samples of the primary's locks")
+		found.note(notChecked, "lock queues, because the agent has no samples of the primary's locks")
 	}
 
 	var remark string
@@ -77,16 +77,19 @@ func judgeQueues(j *judgment) {
 			continue
 		}
 
-		j.object("lock queue", objection{verdict, "the application would queue behind the migration",
+		found.add(objection(verdict, "the application would queue behind the migration",
 			fmt.Sprintf("%s; %.0f %% of the time, it would wait for more than %s", cause, 100*share, units.Duration(j.MaxBlock)),
-			"Set lock_timeout below max_block before this statement, and retry the migration if it expires."})
-		return
+			"Set lock_timeout below max_block before this statement, and retry the migration if it expires.").at(r.Step))
+		return found
 	}
 
-	if remark != "" {
-		j.addDetail("%s", remark)
-		j.remarksOnQueue = true
+	if remark == "" && j.needsLockTimeout() && len(j.measuredBlocks()) == 0 {
+		remark = "an unusually long transaction would make calls queue, so set lock_timeout"
 	}
+	if remark != "" {
+		found.remark("%s", remark)
+	}
+	return found
 }
 
 func setsLockTimeout(s Step) bool { return s.Facts.SetsLockTimeout }

@@ -48,7 +48,7 @@ func (t Traffic) inversions(first, later LockRequest) (rate, calls float64) {
 
 // judgeReadOrder doubts a transaction of the migration that locks one table and later another, while the application often
 // reads them. PostgreSQL records neither the order of reads nor their transactions; it does not even count a prepared BEGIN.
-func judgeReadOrder(j *judgment) {
+func judgeReadOrder(j *judgment) (found findings) {
 	var worst inversion
 	for _, traffic := range j.Contention.Traffic {
 		requests := j.Contention.requestsInUse(traffic)
@@ -70,12 +70,13 @@ func judgeReadOrder(j *judgment) {
 	}
 
 	if worst.verdict(j.Holds) != rehearsal.Pass {
-		j.object("deadlock", objection{rehearsal.Unknown, "the migration may deadlock with the application's readers",
+		found.add(objection(rehearsal.Unknown, "the migration may deadlock with the application's readers",
 			fmt.Sprintf("one transaction locks %s and, %s later, %s; the application calls both so often that up to %.1f of its "+
 				"transactions could hold the second and wait for the first", worst.first.Table, units.Duration(worst.window()),
 				worst.later.Table, worst.victims),
-			"Change each table in a separate transaction, or set a lock_timeout well below deadlock_timeout and retry."})
+			"Change each table in a separate transaction, or set a lock_timeout well below deadlock_timeout and retry."))
 	}
+	return found
 }
 
 // requestsInUse returns the requests that block some of the traffic, and are stronger than the earlier ones of their

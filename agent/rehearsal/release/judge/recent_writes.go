@@ -40,15 +40,18 @@ func (w RecentWrites) continues() bool {
 	return w.Violations >= habitualViolations && w.SinceLast <= pausesUntilStopped*w.LongestPause+stoppedMargin
 }
 
-// judgeRecentWrites fails a constraint that rejects what the application still writes, even if no row keeps such values.
-func judgeRecentWrites(j *judgment) {
+// checkRecentWrites fails a constraint that rejects what the application still writes, even if no row keeps such values.
+func checkRecentWrites(j *judgment) (found findings) {
 	for _, c := range j.Constraints {
 		w := c.Recent
 		if w.Reason == Forbidden && j.applicationWrites(c) {
-			j.object("recent writes", objection{rehearsal.Unknown, "a new constraint may reject what the application writes",
+			found.add(objection(rehearsal.Unknown, "a new constraint may reject what the application writes",
 				fmt.Sprintf("the application writes the columns of %s, but %s", c, Forbidden),
-				"Test with a login whose role on the primary has SELECT on " + c.Table + "."})
-			return
+				"Test with a login whose role on the primary has SELECT on "+c.Table+"."))
+			return found
+		}
+		if w.State == Unchecked && w.Outcome != c.Today {
+			found.note(notChecked, "%s on recent writes, because %s", c, w.Reason)
 		}
 		if w.State != Violated {
 			continue
@@ -57,21 +60,17 @@ func judgeRecentWrites(j *judgment) {
 		cause := fmt.Sprintf("%s rejects rows that transactions have written (%d since %s, the last at %s)", c,
 			w.Violations, formatTime(w.From), formatTime(w.LastViolation))
 		if !w.continues() {
-			j.addDetail("%s; they are too few or too old to show that the application still writes such rows", cause)
+			found.remark("%s; they are too few or too old to show that the application still writes such rows", cause)
 			continue
 		}
 
 		id := dismiss.ID(c.Definition)
-		if slices.Contains(j.Dismissed, id) {
-			j.addDetail("%s; this was dismissed", cause)
-			continue
-		}
-		j.object("recent writes", objection{rehearsal.Fail, "a new constraint rejects what the application writes",
-			rehearsal.OneLine(j.Steps[c.Step].Text) + ": " + cause,
+		found.add(objection(rehearsal.Fail, "a new constraint rejects what the application writes",
+			rehearsal.OneLine(j.Steps[c.Step].Text)+": "+cause,
 			fmt.Sprintf("Allow these rows, or first deploy a version that no longer writes them, even for a moment. If that "+
-				"is done, add %s to %s or to the parameter dismiss.", id, dismiss.File)})
-		return
+				"is done, add %s to %s or to the parameter dismiss.", id, dismiss.File)).at(c.Step).dismissedBy(id))
 	}
+	return found
 }
 
 // isFalseViolation reports whether a new constraint has rejected the replay's own values, although it accepts those that

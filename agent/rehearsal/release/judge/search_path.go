@@ -8,11 +8,11 @@ import (
 	"foreshadow/agent/rehearsal/workload"
 )
 
-// judgeSameNames covers tables that have the name of a table of the load, but are in another schema. A session with its
+// checkSameNames covers tables that have the name of a table of the load, but are in another schema. A session with its
 // own search_path, as for a tenant, may use them. The replay speaks for such a table only if the migration changes both.
-func judgeSameNames(j *judgment) {
-	if j.refused {
-		return
+func checkSameNames(j *judgment) (found findings) {
+	if j.isAborted {
+		return found
 	}
 
 	isUsed := map[uint32]bool{}
@@ -41,13 +41,14 @@ func judgeSameNames(j *judgment) {
 
 		cause := "the migration locks " + r.Table + ", but the load was replayed on a table of that name in another schema"
 		if !j.SetsSearchPath {
-			j.unchecked = append(j.unchecked, "sessions with their own search_path, because "+cause)
-			return
+			found.note(notChecked, "sessions with their own search_path, because %s", cause)
+			return found
 		}
-		j.object("search_path", objection{rehearsal.Unknown, "sessions with their own search_path may use another table", cause,
-			"Give statements that name this table with its schema in the parameter statements."})
-		return
+		found.add(objection(rehearsal.Unknown, "sessions with their own search_path may use another table", cause,
+			"Give statements that name this table with its schema in the parameter statements."))
+		return found
 	}
+	return found
 }
 
 // unqualified returns the last part of a relation's name, which may be quoted.

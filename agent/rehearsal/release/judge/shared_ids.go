@@ -80,17 +80,17 @@ func (l *lookalike) matches() bool {
 	return true
 }
 
-// judgeSharedIDs objects if the migration can harm a statement that is hidden behind a known one.
-func judgeSharedIDs(j *judgment) {
+// checkSharedIDs objects if the migration can harm a statement that is hidden behind a known one.
+func checkSharedIDs(j *judgment) (found findings) {
 	if !j.Shared.IsPossible || len(j.Compared) == 0 {
-		return
+		return found
 	}
 	const summary = "the migration may harm a statement that pg_stat_statements hides"
 	if j.Shared.Err != nil {
 		j.covered.mayBeIncomplete = true
-		j.object("query IDs", objection{rehearsal.Unknown, summary, "the primary's table counters could not be read",
-			"See foreshadow status for the reason, and run the test again."})
-		return
+		found.add(objection(rehearsal.Unknown, summary, "the primary's table counters could not be read",
+			"See foreshadow status for the reason, and run the test again."))
+		return found
 	}
 
 	harms := newHarmFinder(j)
@@ -107,16 +107,17 @@ func judgeSharedIDs(j *judgment) {
 				} else if !objected[id] {
 					objected[id] = true
 					j.covered.mayBeIncomplete = true
-					j.object("query IDs", objection{rehearsal.Unknown, summary,
-						cause + "; the known statements do not explain the tables' counters on the primary",
-						fmt.Sprintf(actionSharedID, table.Relation, id, dismiss.File)})
+					found.add(objection(rehearsal.Unknown, summary,
+						cause+"; the known statements do not explain the tables' counters on the primary",
+						fmt.Sprintf(actionSharedID, table.Relation, id, dismiss.File)))
 				}
 			}
 		}
 		if remark != "" && len(objected) == 0 {
-			j.unchecked = append(j.unchecked, "hidden statements, although "+remark)
+			found.note(notChecked, "hidden statements, although %s", remark)
 		}
 	}
+	return found
 }
 
 const actionSharedID = "PostgreSQL 18 counts similar statements as one if their tables have the same alias or name. " +

@@ -4,24 +4,12 @@ import (
 	"slices"
 
 	"foreshadow/agent/postgres/catalog"
-	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/release/facts"
 	"foreshadow/agent/rehearsal/workload"
 )
 
 // noStep stands for a step that is unknown.
 const noStep = -1
-
-// blameStep fails the step that has caused the decisive failure, so that a report can point to its line.
-func (j *judgment) blameStep(decisive objection) {
-	step, isKnown := j.stepsAtFault[decisive.summary]
-	if !isKnown || step == noStep {
-		return
-	}
-	s := &j.report.Steps[step]
-	s.Verdict = rehearsal.Fail
-	s.Detail = rehearsal.Notes{s.Detail, decisive.summary}.String()
-}
 
 // stepThatHarmed returns the step that has broken or slowed down a statement, or noStep if several can have done it.
 func (r *Record) stepThatHarmed(c *Comparison) int {
