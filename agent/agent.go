@@ -53,6 +53,8 @@ type Options struct {
 	Look     time.Duration
 	Version  string
 	Log      *slog.Logger
+
+	IsRestored bool // the primary is a restored dump
 }
 
 // Agent is the sidecar process for one primary.

@@ -54,6 +54,9 @@ type ChangeBucket struct {
 	Inserts, Updates, Deletes, Bytes int64
 }
 
+// MaxTransactionKinds limits the length of a list of Transactions, which has the most frequent ones.
+const MaxTransactionKinds = 100
+
 // Transactions counts the transactions that made the same kinds of changes. Writes lists each kind with its table, such
 // as "insert public.orders", in order of occurrence.
 type Transactions struct {

@@ -61,8 +61,11 @@ type Source struct {
 	Lineages []change.Lineage
 	// SchemaChanges returns the changes of tables and columns since capture began, oldest first. It may be nil.
 	SchemaChanges func(ctx context.Context) (from time.Time, events []forecast.SchemaEvent, err error)
-	// Activity reads the primary's table counters, as catalog.ReadActivity does. It may be nil, and requires Usage.
+	// Activity reads the primary's table counters, as catalog.ReadActivity does. It requires Usage and Baseline, and is
+	// nil if the counters are not those of production.
 	Activity func(ctx context.Context) ([]catalog.Activity, error)
+	// Baseline returns the results that Activity and Usage had at an earlier time, which is zero if there is none.
+	Baseline func() (time.Time, []catalog.Activity, []forecast.RoleUsage)
 	// Cluster reads the properties of the primary that matter for an upgrade.
 	Cluster func(ctx context.Context) (catalog.Cluster, error)
 }

@@ -113,7 +113,7 @@ func (c devCommand) Run(ctx context.Context, t terminal.Streams, version Version
 	}
 
 	a, err := agent.New(ctx, agent.Options{Settings: settings, Users: users, History: c.History, Look: devPolicyInterval,
-		Version: string(version), Log: log})
+		Version: string(version), Log: log, IsRestored: c.Dump != ""})
 	if err != nil {
 		return err
 	}

@@ -38,6 +38,8 @@ type Options struct {
 	Settings  *config.Settings
 	Databases *database.Set
 	Log       *slog.Logger
+
+	IsRestored bool // the primary is a restored dump, whose counters say nothing about production
 }
 
 // Provider returns the inputs of a database by its name.
@@ -100,12 +102,16 @@ func (p *Provider) Rehearsal(name string) (rehearsal.Source, error) {
 		return rehearsal.Source{}, err
 	}
 	state, err := d.Shadow.State(context.Background())
-	return rehearsal.Source{Predictor: predict.CurrentLoad{Runner: d.Predictor}, Sample: d.Sampler.SampleNow,
+	source := rehearsal.Source{Predictor: predict.CurrentLoad{Runner: d.Predictor}, Sample: d.Sampler.SampleNow,
 		SystemID: p.o.Databases.SystemID(), Growth: d.Predictor.LoadGrowth, SchemaChanges: d.Shadow.ShapeChanges, Readings: d.Shadow.Readings,
 		Written: d.Shadow.Transactions, Past: shadowHistory{d.Shadow}, Raised: state.Identity.Shift, Usage: d.Sampler.Usage,
 		Lineages: d.Shadow.Lineages(),
-		Activity: func(ctx context.Context) ([]catalog.Activity, error) { return p.readActivity(ctx, name) },
-		Cluster:  func(ctx context.Context) (catalog.Cluster, error) { return p.readCluster(ctx, name) }}, err
+		Baseline: d.Sampler.Baseline,
+		Cluster:  func(ctx context.Context) (catalog.Cluster, error) { return p.readCluster(ctx, name) }}
+	if !p.o.IsRestored {
+		source.Activity = func(ctx context.Context) ([]catalog.Activity, error) { return p.readActivity(ctx, name) }
+	}
+	return source, err
 }
 
 func (p *Provider) readActivity(ctx context.Context, name string) ([]catalog.Activity, error) {

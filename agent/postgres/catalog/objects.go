@@ -39,6 +39,11 @@ type Object struct {
 	IsGenerated  bool     // Column is a generated column
 	IndexColumns []string // of an index, or of the index of a constraint
 	IsUnique     bool     // that index is unique
+
+	// IndexKey describes the method and the key columns of that index. It is a prefix of that of any index that extends it.
+	IndexKey       string
+	IndexPredicate string
+	ViewColumns    []string
 }
 
 // ObjectSettings are the session settings with which definitions are written and must be run.

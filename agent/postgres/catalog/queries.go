@@ -53,22 +53,6 @@ func Attributes(ctx context.Context, q Querier, relations []uint32) ([]Attribute
 	return Rows[Attribute](ctx, q, sqlFile("attributes"), relations)
 }
 
-// Activity holds the cumulative counters of a relation. They are infinite if it has none, as for a view.
-type Activity struct {
-	Relation       string // qualified and quoted
-	Schema, Name   string
-	IsPartition    bool
-	Scans, Inserts float64
-	KeyChecks      float64 // the scans that foreign keys may have caused
-	Columns        []Attribute
-}
-
-// ReadActivity returns the activity of all relations. It returns nothing before PostgreSQL 18, where query IDs identify
-// the relations of a statement.
-func ReadActivity(ctx context.Context, q Querier) ([]Activity, error) {
-	return Rows[Activity](ctx, q, sqlFile("activity"))
-}
-
 // IntegerKey is an integer column that a sequence fills or that is unique. If Column is empty, it is a sequence
 // that fills no column, and Table is the sequence's name.
 type IntegerKey struct {

@@ -94,6 +94,7 @@ type Sampler struct {
 	references  []forecast.Reference
 	partitions  []forecast.Reference
 	usage       []forecast.RoleUsage
+	baselines   [2]baseline // the older one first
 	ranges      []forecast.PartitionRange
 	sampled     chan struct{} // closed after the first round of readings
 	markSampled func()        // closes sampled once, because Run may be called again

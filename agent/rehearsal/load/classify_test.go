@@ -218,21 +218,6 @@ func TestOnlyStatementsCalledSinceTheStartCountAsUnread(t *testing.T) {
 	}
 }
 
-func TestSearchPathOfASessionIsNoticedAfterOneCall(t *testing.T) {
-	t.Parallel()
-	for text, want := range map[string]bool{
-		"SET search_path TO tenant, public":  true,
-		"set local search_path = $1":         true,
-		"SET SCHEMA 'tenant'":                true,
-		"SET timezone = 'UTC'":               false,
-		"ALTER TABLE posts SET SCHEMA other": false,
-	} {
-		if got := projectUsage(t, 0, "", calledOnce(text, 0, 1)).SetsSearchPath(); got != want {
-			t.Errorf("%s: SetsSearchPath = %v, want %v", text, got, want)
-		}
-	}
-}
-
 func TestTruncationMarkDoesNotChangeTheIdentifier(t *testing.T) {
 	t.Parallel()
 	const firstPart = "INSERT INTO events VALUES ($1), ($2), ("

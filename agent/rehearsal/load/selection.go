@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -151,16 +150,12 @@ func (p *Projection) OmitIfObsolete(s workload.Skipped) bool {
 	return true
 }
 
-var setsSearchPath = regexp.MustCompile(`(?i)^\s*SET\s+((SESSION|LOCAL)\s+)?"?(search_path|SCHEMA)\b`)
-
-// SetsSearchPath reports whether any session is known to have set its own search_path. A pool may do so only once.
-func (p *Projection) SetsSearchPath() bool {
-	for _, o := range p.selected {
-		if setsSearchPath.MatchString(o.Text) {
-			return true
-		}
+// Fingerprint returns the primary's identifier of a statement, or "" for a user's statement.
+func (p *Projection) Fingerprint(index int) string {
+	if o := p.origins[index]; o != nil {
+		return o.Fingerprint
 	}
-	return false
+	return ""
 }
 
 // Omissions describes what was left out of the load, with one remark for each reason. Catalog queries are not worth one.

@@ -84,7 +84,6 @@ func TestCommandIsObservedAndJudged(t *testing.T) {
 	t.Run("two sessions and both protocols", func(t *testing.T) { checkObservations(t, r) })
 
 	const add, wrong = "ALTER TABLE orders ADD note text", "ALTER TABLE orders ADD total int"
-	const applied = "no load" // the command itself was accepted
 	for _, c := range []struct {
 		name            string
 		statements      []string
@@ -96,8 +95,8 @@ func TestCommandIsObservedAndJudged(t *testing.T) {
 		{"ignored error", []string{wrong}, 0, rehearsal.Unknown, "ignored an error"},
 		{"no commit", []string{"BEGIN", add}, 0, rehearsal.Unknown, "without committing"},
 		{"dry run", []string{"BEGIN", add, "ROLLBACK"}, 0, rehearsal.Unknown, "rolled back"},
-		{"probe and retry", []string{"SELECT FROM history", wrong, "ALTER TABLE orders DROP total", wrong}, 0,
-			rehearsal.Unknown, applied},
+		{"probe and retry", []string{"SELECT FROM history", wrong,
+			"ALTER TABLE orders DROP total /* foreshadow: allow-loss orders.total */", wrong}, 0, rehearsal.Pass, "no check has found a harm"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			test := startCommand(t, r, nil)

@@ -53,7 +53,7 @@ func TestConstraintsAreJudgedOnCapturedRows(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	const applied = "no load" // the migration itself was accepted
+	const applied = "nothing is known of how production uses it" // the migration itself was accepted
 	const byEmail = "CREATE UNIQUE INDEX ON members (lower(email)) WHERE id > 0"
 	const byCity = "ALTER TABLE members ADD UNIQUE (city)"
 	for _, c := range []struct{ name, script, verdict, reason, detail string }{

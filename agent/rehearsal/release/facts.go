@@ -22,9 +22,6 @@ func readObjects(ctx context.Context, t *measurement) ([]catalog.Object, error) 
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 
-	var major int
-	_, _ = fmt.Sscanf(conn.PgConn().ParameterStatus("server_version"), "%d", &major) // 17.2, 18beta1
-	t.Shared.IsPossible = major >= 18 && (t.Shared.Tables != nil || t.Shared.Err != nil)
 	return catalog.Objects(ctx, conn.PgConn())
 }
 

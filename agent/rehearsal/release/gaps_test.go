@@ -16,7 +16,7 @@ func TestNamesMustExistBetweenTransactions(t *testing.T) {
 	usage := forumUsage()
 	r, err := rehearsal.New(rehearsal.Options{Dir: pgtest.Dir(t), Instances: instance,
 		Source: func(string) (rehearsal.Source, error) {
-			return rehearsal.Source{SystemID: "1", Usage: func() []forecast.RoleUsage { return usage[:1] }}, nil
+			return sourceOf(func() []forecast.RoleUsage { return usage[:1] }), nil
 		}})
 	if err != nil {
 		t.Fatal(err)

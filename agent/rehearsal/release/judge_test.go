@@ -45,7 +45,7 @@ func TestReleaseJudgesRareStatements(t *testing.T) {
 	instance.Run("next", forumSQL)
 	instance.Run("next", "VACUUM public.posts")
 	r := newTestRunner(t, instance)
-	r.Source = func(string) (rehearsal.Source, error) { return rehearsal.Source{SystemID: "1", Usage: forumUsage}, nil }
+	r.Source = func(string) (rehearsal.Source, error) { return sourceOf(forumUsage), nil }
 
 	for _, c := range []struct {
 		name, script, parameter, value, verdict string
@@ -72,7 +72,7 @@ func TestReleaseJudgesRareStatements(t *testing.T) {
 			ALTER TABLE authors ALTER c SET DEFAULT 0`, "retries", "0", rehearsal.Fail, []string{"authors_c_fkey"}},
 		{"guessed values", "ALTER TABLE orders ADD CHECK (total >= id)", "statements",
 			"1/h: UPDATE orders SET total = $1 WHERE id = $2", rehearsal.Unknown, []string{"copied from other rows"}},
-		{"too little judged", "SELECT", "called_within", "2 days", rehearsal.Unknown,
+		{"too little judged", "ALTER ROLE foreshadow_approver SET work_mem = 4096", "called_within", "2 days", rehearsal.Unknown,
 			[]string{"judged 5 of 6 statements, 80 %", "statement|CALL archive()|unknown"}},
 		{"broken and slower", `DROP INDEX by_slug, by_author; ALTER TABLE authors DROP karma, ADD n int NOT NULL DEFAULT 0;
 			ALTER TABLE authors ALTER n DROP DEFAULT`, "statements_after", "1/h: SELECT bio FROM authors", rehearsal.Fail,

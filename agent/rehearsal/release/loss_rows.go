@@ -136,15 +136,15 @@ func (c *tableComparison) countLosses(missing, added int64) {
 	deleted := missing - c.Unpaired
 	if deleted > 0 {
 		c.Losses = append(c.Losses, judge.Loss{Kind: judge.Deleted, Count: deleted})
+		c.Counts = slices.Clone(c.Losses)
 	}
 
 	for _, column := range c.compared {
 		if kind, count := column.loss(deleted); count > 0 {
 			c.Losses = append(c.Losses, judge.Loss{Kind: kind, Column: column.before.Name, Count: count})
-		} else if column.changed > 0 {
-			c.Converted = append(c.Converted, judge.Loss{Kind: judge.Changed, Column: column.before.Name, Count: column.changed})
-		} else if column.filled > 0 {
-			c.Converted = append(c.Converted, judge.Loss{Kind: judge.Filled, Column: column.before.Name, Count: column.filled})
+		}
+		if count := column.changed + column.filled + column.emptied; count > 0 {
+			c.Counts = append(c.Counts, judge.Loss{Kind: judge.Changed, Column: column.before.Name, Count: count})
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release/judge"
 )
 
 const (
@@ -152,7 +153,7 @@ func checkLosses(t *testing.T, m *measurement) {
 			t.Errorf("got the change %+v, want none", table)
 		}
 		key := table.Name[:3]
-		for _, conversion := range table.Converted {
+		for _, conversion := range table.Counts {
 			converted[key] = append(converted[key], fmt.Sprint(conversion.Count, " ", conversion.Column))
 		}
 		if table.Err != nil {
@@ -186,13 +187,30 @@ func TestOnlyCommentsAcknowledgeLosses(t *testing.T) {
 		"-- foreshadow: allow-loss\nDELETE FROM a":                   nil,
 		"-- foreshadow: allow-loss a.*":                              nil,
 	} {
-		if got := allowedLosses(sql); !slices.Equal(got, want) {
+		var m measurement
+		m.readComments(ownComments(sql))
+		if got := m.AllowedLosses; !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", sql, got, want)
 		}
 	}
 	for _, value := range []string{"", "*", "a b", "a.", "a,,b", `"a`} {
 		if err := Check(Request{Script: "ANALYZE", Params: map[string]string{"allow_loss": value}}); err == nil {
 			t.Errorf("allow_loss = %q: got no error, want one", value)
+		}
+	}
+}
+
+func TestExpectedRowsAreANumberOrARange(t *testing.T) {
+	t.Parallel()
+	for sql, want := range map[string]judge.ExpectedRows{
+		"-- foreshadow: expect-rows Orders.state 3 stuck orders": {Name: "orders.state", Least: 3, Most: 3},
+		`/* foreshadow: expect-rows "A b" 0 to 100*/`:            {Name: `"A b"`, Most: 100},
+		"-- foreshadow: expect-rows orders few":                  {},
+		"-- foreshadow: expect-rows orders 1,000":                {},
+	} {
+		var m measurement
+		if m.readComments(ownComments(sql)); !slices.Equal(m.ExpectedRows, []judge.ExpectedRows{want}) {
+			t.Errorf("%s: got %+v, want %+v", sql, m.ExpectedRows, want)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func (t *measurement) migrate(ctx context.Context, idle float64) error {
 		times, _ := t.candidate.CPUTimes(ctx, pid) // without them, a lock is judged by the clock alone
 		return times
 	})
-	locks.names.watch(t.replay, len(t.Projection.Statements))
+	locks.names.watch(t.Schema.Before, t.replay, len(t.Projection.Statements))
 	stopLocks := locks.start(ctx)
 
 	script := &migration{locks: locks, retries: t.options.retries, pause: time.Second}

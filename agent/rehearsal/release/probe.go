@@ -63,7 +63,6 @@ func (t *measurement) probeAfter(ctx context.Context) error {
 
 	for i, c := range t.Compared {
 		c.Uses = t.replay.Uses(i)
-		c.Sources = t.replay.Sources(i)
 	}
 
 	if err := t.discountDeadRows(ctx); err != nil {

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -124,7 +125,8 @@ func newMeasurement(r *rehearsal.Runner, q Request) (t *measurement, err error) 
 		return nil, optionsErr
 	}
 	t.options = options
-	t.AllowedLosses = append(allowedLosses(q.Script), options.allowedLosses...)
+	t.AllowedLosses = options.allowedLosses
+	t.readComments(ownComments(q.Script))
 	t.UntypedParameters = options.untyped
 	t.Preparation = options.prepared
 	return t, err
@@ -201,7 +203,8 @@ func (t *measurement) run(ctx context.Context) (err error) {
 	if err := copying.Wait(); err != nil {
 		return err
 	}
-	defer t.candidate.Release()
+	release := sync.OnceFunc(t.candidate.Release)
+	defer release()
 	if selectErr != nil {
 		return selectErr
 	}
@@ -218,7 +221,9 @@ func (t *measurement) run(ctx context.Context) (err error) {
 		}
 	}
 	compareAgain(ctx, t)
-	return nil
+
+	release() // the disk may have room for only one copy
+	return writeOwnRowsBefore(ctx, t)
 }
 
 // measureChange applies the change to the candidate, and records its effects.
@@ -267,9 +272,12 @@ func (t *measurement) prepareReplay(ctx context.Context, memo workload.Memo) err
 func (t *measurement) testMigration(ctx context.Context) (err error) {
 	hasLoad := len(t.Projection.Statements) > 0
 	if hasLoad {
-		if err := measureBefore(ctx, t); err != nil {
-			return err
-		}
+		err = measureBefore(ctx, t)
+	} else {
+		err = t.prepareRoles(ctx)
+	}
+	if err != nil {
+		return err
 	}
 
 	var sample sampleFiles
@@ -279,32 +287,46 @@ func (t *measurement) testMigration(ctx context.Context) (err error) {
 	if t.Schema.Before, err = readObjects(ctx, t); err != nil {
 		return err
 	}
-	if !hasLoad {
-		if err := t.migrate(ctx, 0); err != nil {
-			return err
-		}
-		if err := deriveFacts(ctx, t); err != nil {
-			return err
-		}
-		return sample.restore(ctx, t)
-	}
-
 	if t.losses.before, err = readTableStates(ctx, t.candidate); err != nil {
 		return err
 	}
-	if err := t.migrateUnderLoad(ctx); err != nil {
+
+	if hasLoad {
+		err = t.migrateUnderLoad(ctx)
+	} else {
+		err = t.migrate(ctx, 0)
+	}
+	if err != nil {
 		return err
 	}
 	if err := deriveFacts(ctx, t); err != nil || t.stopped {
 		return err
 	}
+
 	if err := t.losses.record(ctx, t); err != nil {
 		return err
 	}
 	if err := sample.restore(ctx, t); err != nil {
 		return err
 	}
-	return t.probeAfter(ctx)
+	if hasLoad {
+		if err := t.probeAfter(ctx); err != nil {
+			return err
+		}
+	}
+	if err := checkRoutines(ctx, t); err != nil {
+		return fmt.Errorf("check the functions: %w", err)
+	}
+	return writeOwnRows(ctx, t)
+}
+
+// prepareRoles does for a test without a load what a replay would do.
+func (t *measurement) prepareRoles(ctx context.Context) error {
+	o, err := t.workload(ctx, t.candidate)
+	if err != nil {
+		return err
+	}
+	return o.Roles.PrepareCopy(ctx)
 }
 
 // workload returns the options of the load on a copy. The load of a migration is rolled back, so that only the

@@ -39,7 +39,7 @@ type commandLog struct {
 	byShape      map[string]*statementGroup
 	transactions int
 	failed       *statementGroup // has the latest error, and has not succeeded since
-	allowed      []string        // losses that comments acknowledge
+	comments     []comment
 	judge.CommandRun
 }
 
@@ -68,7 +68,7 @@ func (l *commandLog) openSession(pid uint32) *commandSession {
 }
 
 func (s *commandSession) Begin(ctx context.Context, sql string) {
-	s.log.recordAllowedLosses(sql)
+	s.log.recordComments(sql)
 	kind, shape := classifyStatement(sql)
 	if kind == transactionControl || s.last == nil && strings.HasSuffix(sql, conninfo.Own) { // the checks of test --fix
 		return
@@ -236,7 +236,7 @@ func (t *measurement) runCommand(ctx context.Context, locks *lockWatch) (err err
 	}
 
 	t.Command = log.CommandRun
-	t.AllowedLosses = append(t.AllowedLosses, log.allowed...)
+	t.readComments(log.comments)
 	for _, group := range log.groups {
 		t.Steps = append(t.Steps, group.finish())
 	}

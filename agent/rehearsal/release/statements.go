@@ -23,15 +23,13 @@ func (t *measurement) selectLoad(ctx context.Context, instance host.Details) (er
 	o := t.options.load
 	o.CalledWithin = t.options.calledWithin
 	o.CatalogChanges = t.Kind == judge.Upgrade
+	counters := t.readCounters(ctx) // before the statements, which must cover all calls that the counters show
 	if t.Projection, err = load.Project(ctx, t.runner, t.source, instance.Horizon, o, true); err != nil {
 		return err
 	}
 	t.Dismissed = o.Dismissed()
-	if o.Projected && !t.Kind.ChangesServer() {
-		t.Shared = readTableActivity(ctx, t.source, t.runner.Now())
-	}
 	t.Projection.AddRare()
-	t.SetsSearchPath = t.Projection.SetsSearchPath()
+	t.Activity = t.readActivity(ctx, counters)
 	for _, s := range t.Projection.Statements {
 		t.Queries = append(t.Queries, facts.ParseQuery(s.Text))
 	}

@@ -77,7 +77,7 @@ func (j *jobsTest) check(t *testing.T, statement, script, verdict, want string) 
 	r, err := rehearsal.New(rehearsal.Options{Dir: t.TempDir(), Instances: j.instance,
 		Captured: func() rehearsal.Captured { return j },
 		Source: func(string) (rehearsal.Source, error) {
-			return rehearsal.Source{SystemID: "1", Usage: func() []forecast.RoleUsage { return usage }}, nil
+			return sourceOf(func() []forecast.RoleUsage { return usage }), nil
 		}})
 	if err != nil {
 		t.Fatal(err)
@@ -121,7 +121,10 @@ func TestStatementThatRunsOnlyAfterTheMigrationKeepsItsCaller(t *testing.T) {
 	if reason := j.check(t, statement, script, rehearsal.Pass, ""); strings.Contains(reason, unchecked) {
 		t.Errorf("reason = %q, want none about roles", reason)
 	}
-	j.check(t, statement, script+"CREATE TRIGGER t AFTER UPDATE ON jobs EXECUTE FUNCTION audit()", rehearsal.Pass, unchecked)
+
+	const trigger = script + "CREATE TRIGGER t AFTER UPDATE ON jobs EXECUTE FUNCTION audit();"
+	j.check(t, statement, trigger, rehearsal.Fail, "42501") // with the table's own rows
+	j.check(t, statement, trigger+"GRANT INSERT ON audit TO app", rehearsal.Pass, "")
 }
 
 func TestRedrawnKeysKeepTheStates(t *testing.T) {

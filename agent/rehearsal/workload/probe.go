@@ -34,6 +34,9 @@ const (
 //go:embed sql/work.sql
 var workSQL string
 
+//go:embed sql/scans.sql
+var scansSQL string
+
 //go:embed sql/sequence_repair.sql
 var sequenceRepairSQL string
 
@@ -53,7 +56,8 @@ type Probe struct {
 	Columns    []Column
 	Locks      []RelationLock // including those taken through views, triggers and foreign keys
 	Calls      []Outcome
-	Deferred   bool // deferred constraints were not checked
+	Scans      map[string]float64 // per call, by the qualified name of a table or an index
+	Deferred   bool               // deferred constraints were not checked
 
 	// Role made the calls. It is empty for the load's own role. Of several callers, it is the one with the most
 	// failures.
@@ -133,10 +137,9 @@ func (r *Replay) Probe(ctx context.Context, o Options, include func(index int) b
 // a statement that is not included.
 func (r *Replay) probeAs(ctx context.Context, o Options, c caller, statements []int, include func(index int) bool,
 	probes map[int]*Probe) error {
-	conn, err := c.connect(ctx, o, "foreshadow probe")
+	conn, err := c.connectForProbe(ctx, o)
 	if err == nil {
 		defer closeSession(conn)
-		_, err = conn.Exec(ctx, probeSettingsSQL, ProbeTimeout.String())
 	}
 	var refused *pgconn.PgError // a migration can revoke the role's access
 	if err != nil && (code(err) != sqlerr.InsufficientPrivilege || !errors.As(err, &refused)) {
@@ -232,7 +235,7 @@ func (r *Replay) probe(ctx context.Context, conn *pgx.Conn, p *Probe, calls [][]
 	if _, err := conn.Exec(ctx, "SAVEPOINT call"); err != nil {
 		return err
 	}
-	if err := p.makeCalls(ctx, r.l.o.Meter, conn, s.SQL, calls, types); err != nil {
+	if err := p.countScans(ctx, conn, func() error { return p.makeCalls(ctx, r.l.o.Meter, conn, s.SQL, calls, types) }); err != nil {
 		return err
 	}
 	if err := p.readLocks(ctx, conn); err != nil {
@@ -330,6 +333,26 @@ func (p *Probe) makeCalls(ctx context.Context, meter host.Meter, conn *pgx.Conn,
 		}
 	}
 	return nil
+}
+
+// countScans sets p.Scans to those of the calls that makeCalls adds to the probe.
+func (p *Probe) countScans(ctx context.Context, conn *pgx.Conn, makeCalls func() error) error {
+	before, err := catalog.Map[string, float64](ctx, conn, scansSQL)
+	if err != nil {
+		return err
+	}
+	if err := makeCalls(); err != nil {
+		return err
+	}
+
+	after, err := catalog.Map[string, float64](ctx, conn, scansSQL)
+	p.Scans = map[string]float64{}
+	for name, scans := range after {
+		if scans > before[name] {
+			p.Scans[name] = (scans - before[name]) / float64(max(1, len(p.Calls)))
+		}
+	}
+	return err
 }
 
 // readLocks reads the session's locks, unless they are known.

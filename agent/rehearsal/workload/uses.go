@@ -56,42 +56,6 @@ func (r *Replay) Uses(index int) (uses []Use) {
 	return uses
 }
 
-// Source is one reference of a statement to a relation.
-type Source struct {
-	Relation                   string // as in Use
-	Aliased, Written, Inserted bool
-	Columns                    []string
-	Typed                      []string // the columns that are compared with a parameter, or set to one
-}
-
-// Sources returns the relations that a statement named before the change.
-func (r *Replay) Sources(index int) (sources []Source) {
-	s := r.l.parsed[index]
-	for i, relation := range s.Relations {
-		t := r.l.tables[relationName(relation)]
-		if t == nil {
-			continue
-		}
-
-		source := Source{Relation: t.name, Aliased: relation.HasAlias(), Written: relation.Written,
-			Inserted: relation.Written && s.Command == "INSERT"}
-		r.l.eachColumn(s, func(_ statement.Reference, owner statement.Relation, c *column) {
-			if owner == relation {
-				source.Columns = append(source.Columns, c.name)
-			}
-		})
-		for _, p := range s.Parameters {
-			isColumnValue := p.Place != statement.Part && p.Place != statement.Other && p.Expression == ""
-			if c := t.column(p.Column, p.Ordinal); c != nil && isColumnValue && slices.Equal(p.Relations, []int{i}) {
-				source.Columns = append(source.Columns, c.name)
-				source.Typed = append(source.Typed, c.name)
-			}
-		}
-		sources = append(sources, source)
-	}
-	return sources
-}
-
 // eachColumn resolves the references of a statement.
 func (l *load) eachColumn(s statement.Statement, visit func(statement.Reference, statement.Relation, *column)) {
 	for _, ref := range s.References {

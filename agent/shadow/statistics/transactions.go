@@ -34,7 +34,7 @@ type writtenRow struct {
 
 // Transactions counts the transactions since a time, grouped by their writes, most frequent first.
 func (s *Statistics) Transactions(_ context.Context, since time.Time) ([]forecast.Transactions, error) {
-	groups, err := s.read(transactionsSQL, since)
+	groups, err := s.read(transactionsSQL, since, forecast.MaxTransactionKinds)
 	if err != nil || len(groups) == 0 {
 		return nil, err
 	}

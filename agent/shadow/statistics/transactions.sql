@@ -22,4 +22,4 @@ WITH part AS (
 SELECT writes, count(*) * (SELECT n FROM part),
   coalesce(array_to_string(arg_min(positions, hash(xid), 64) FILTER (positions IS NOT NULL), chr(10)), '') AS examples,
   (SELECT recent FROM part)
-FROM transactions GROUP BY writes ORDER BY 2 DESC, 1 LIMIT 100
+FROM transactions GROUP BY writes ORDER BY 2 DESC, 1 LIMIT $2

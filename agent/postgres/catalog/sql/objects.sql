@@ -151,12 +151,18 @@ SELECT json_build_object('kind', kind, 'name', name, 'table', label, 'column', a
   'IndexColumns', CASE WHEN indexrelid IS NOT NULL THEN ARRAY(
     SELECT attname FROM pg_attribute k WHERE k.attrelid = rel AND (k.attnum = ANY (indkey) OR k.attnum IN (
       SELECT refobjsubid FROM pg_depend WHERE (classid, objid) = ('pg_class'::regclass, indexrelid)))) END,
+  'IndexKey', (SELECT concat((SELECT relam FROM pg_class WHERE oid = indexrelid), ': ', string_agg(
+      concat_ws(' ', pg_get_indexdef(indexrelid, n + 1, false), indclass[n], indcollation[n], ';'), '' ORDER BY n))
+    FROM generate_series(0, indnkeyatts - 1) n HAVING indexrelid IS NOT NULL),
+  'IndexPredicate', pg_get_expr(indpred, rel),
+  'ViewColumns', CASE kind WHEN 'view' THEN ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = rel AND attnum > 0) END,
   'Missing', CASE kind WHEN 'column' THEN ( -- a partitioned table keeps the value in its partitions
     SELECT min(array_to_string(attmissingval, '')) FROM pg_attribute m WHERE m.attname = a.attname
       AND m.attrelid = ANY (rel || ARRAY(SELECT relid::oid FROM pg_partition_tree(rel)))) END)::text
 FROM objects LEFT JOIN relations USING (rel) LEFT JOIN pg_attribute a ON attrelid = rel AND attnum = number
 LEFT JOIN (
-  SELECT indexrelid, indisunique, indkey, CASE WHEN conname IS NULL THEN 'index ' || indexrelid::regclass
+  SELECT indexrelid, indisunique, indkey, indnkeyatts, indclass, indcollation, indpred,
+    CASE WHEN conname IS NULL THEN 'index ' || indexrelid::regclass
     ELSE format('constraint %s.%I', indrelid::regclass, conname) END AS title
   FROM pg_index LEFT JOIN pg_constraint ON conindid = indexrelid AND contype <> 'f') i ON title = kind || ' ' || name
 ORDER BY step, rel, number, name

@@ -86,7 +86,7 @@ func (s Schema) Restricts(o catalog.Object) bool {
 	case "index":
 		return o.IsUnique
 	case "not-null constraint":
-		return !HasPart(s.Added, o, "default") || !HasPart(s.Added, o, "column")
+		return !s.GivesValue(o) || !HasPart(s.Added, o, "column")
 	case "default":
 		return o.IsGenerated
 	}

@@ -10,6 +10,8 @@ import (
 
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/activity"
+	"foreshadow/agent/rehearsal/dismiss"
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
@@ -40,6 +42,12 @@ func checkLocks(j *judgment) (found findings) {
 	if !j.isAborted {
 		j.judgeLocksAtFullSize(j.touchedDifferences(), all)
 	}
+	for _, h := range j.holdsByStrength() {
+		if unused, isHarm := j.harmOfLock(h); isHarm && h.verdict(j.MaxBlock) != rehearsal.Pass && j.blockedBy(h) == "" {
+			unused.what = "blocks " + unused.what + " on " + h.Relation + " for longer than max_block"
+			found.add(j.weigh(rehearsal.Fail, "", []harm{unused})...) // it is excused or dismissed
+		}
+	}
 
 	safer := j.Safer // they replace the first step that fails
 	for _, step := range slices.Sorted(maps.Keys(all)) {
@@ -63,7 +71,7 @@ func (j *judgment) measuredBlocks() blocks {
 		if verdict == rehearsal.Pass {
 			continue
 		}
-		if what := cmp.Or(j.blockedBy(h), j.blockedWithoutLoad(h)); what != "" {
+		if what := j.blockedBy(h); what != "" {
 			all.add(h.Step, verdict, fmt.Sprintf("blocks %s, holding %s on %s for %s%s", what, h.Mode, h.Relation,
 				units.Duration(h.Held), h.diskRemark(j.MaxBlock)))
 		}
@@ -127,8 +135,23 @@ func (h LockHold) diskRemark(limit time.Duration) string {
 	return fmt.Sprintf("; it read %s from disk, and may be faster if the primary has the table in memory", units.Size(h.Used.ReadBytes))
 }
 
-// blockedBy describes the calls that a lock blocks, or returns "" if no known statement conflicts with it.
+// blockedBy describes the calls that a lock blocks, or returns "" if there is evidence that it blocks none.
 func (j *judgment) blockedBy(h LockHold) string {
+	if what := j.blockedStatements(h); what != "" {
+		return what
+	}
+	unknown, isHarm := j.harmOfLock(h)
+	if !isHarm || slices.Contains(j.Dismissed, dismiss.ID(unknown.id)) {
+		return ""
+	}
+	if e := j.evidenceOn(unknown); !e.IsComplete {
+		return fmt.Sprintf("any %s (%s; identifier %s)", unknown.what, e.Text, dismiss.ID(unknown.id))
+	}
+	return ""
+}
+
+// blockedStatements describes the calls of known statements that a lock blocks, or returns "".
+func (j *judgment) blockedStatements(h LockHold) string {
 	for i, p := range j.Before {
 		for _, l := range p.Locks {
 			switch mode := risk.ParseLock(l.Mode); {
@@ -146,21 +169,44 @@ func (j *judgment) blockedBy(h LockHold) string {
 	return ""
 }
 
-// blockedWithoutLoad is like blockedBy if no statement at all is known. Every table that existed before the migration
-// then counts as used.
-func (j *judgment) blockedWithoutLoad(h LockHold) string {
-	isTable := func(o catalog.Object) bool { return o.Kind == "table" && o.OID == h.OID }
-	isNew := slices.ContainsFunc(j.Schema.Added, isTable) && !slices.ContainsFunc(j.Schema.Removed, isTable)
-	isIndexOrSequence := strings.HasPrefix(h.Relation, "index ") || strings.HasPrefix(h.Relation, "sequence ")
-	switch {
-	case len(j.Projection.Statements) > 0 || isNew || isIndexOrSequence:
-		return ""
-	case h.Mode.BlocksReads():
-		return "any reads and writes (no load is known)"
-	case h.Mode.BlocksWrites():
-		return "any writes (no load is known)"
+// harmOfLock returns the uses that a lock blocks on a relation that existed before the migration.
+func (j *judgment) harmOfLock(h LockHold) (blocked harm, isHarm bool) {
+	relation, existed := j.relations[h.OID]
+	if index, isIndex := strings.CutPrefix(h.Relation, "index "); isIndex && h.Mode.BlocksReads() { // planning locks every index
+		i := slices.IndexFunc(j.Schema.Before, func(o catalog.Object) bool { return indexName(o) == index })
+		if existed = i >= 0; existed {
+			relation = j.relations[j.Schema.Before[i].OID]
+		}
 	}
-	return ""
+
+	blocked = harm{id: "locks " + relation.Relation + " for longer than max_block"}
+	switch {
+	case !existed || j.isToolTable(relation.Relation):
+		return blocked, false
+	case h.Mode.BlocksReads():
+		blocked.what = "reads and writes"
+		blocked.use = activity.Any
+	case h.Mode.BlocksWrites():
+		blocked.what = "writes"
+		blocked.use = activity.Writes
+	case h.Mode == risk.RowExclusive && float64(h.Rows) > lockedShare*float64(j.rowsOf(h.OID)):
+		blocked.what = fmt.Sprintf("changes of %d rows", h.Rows)
+		blocked.use = activity.Updates | activity.Deletes
+	default:
+		return blocked, false
+	}
+	blocked.tables = j.tablesBehind(relation)
+	return blocked, true
+}
+
+// rowsOf returns the rows that a changed table had before the migration, or 0 if they were not counted.
+func (r *Record) rowsOf(oid uint32) int64 {
+	for _, table := range r.Changed {
+		if slices.Contains(table.OIDs, oid) {
+			return table.Rows
+		}
+	}
+	return 0
 }
 
 // needsLockTimeout reports whether a long transaction on the primary would make calls queue behind the migration.

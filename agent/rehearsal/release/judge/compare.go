@@ -27,13 +27,13 @@ const (
 )
 
 const (
-	adviceCompatible = "The running version of the application needs the old schema. Add what is new first, " +
-		"deploy a version that no longer uses what is old, and remove that in a later release."
-	adviceRule = "The running version of the application writes rows that the new rule rejects. Relax the rule, or first " +
-		"deploy a version that obeys it."
-	advicePrivilege = "Grant the privilege to the application's role in the same migration."
-	adviceDefault   = "Keep a default in the database, or allow NULL, until every running version supplies the column."
-	adviceTypes     = "Drivers such as pgJDBC and Npgsql declare them; first deploy a version that works with both types. " +
+	adviceLater      = "Add what is new first, deploy a version that no longer uses what is old, and remove that in a later release."
+	adviceRelax      = "Relax the rule, or first deploy a version that obeys it."
+	adviceCompatible = "The running version of the application needs the old schema. " + adviceLater
+	adviceRule       = "The running version of the application writes rows that the new rule rejects. " + adviceRelax
+	advicePrivilege  = "Grant the privilege to the application's role in the same migration."
+	adviceDefault    = "Keep a default in the database, or allow NULL, until every running version supplies the column."
+	adviceTypes      = "Drivers such as pgJDBC and Npgsql declare them; first deploy a version that works with both types. " +
 		"If the application sends these values without a type, as node-postgres does, set untyped_parameters = on."
 	adviceSequence = "The sequence returns values that are in use. End the migration with: "
 	adviceIndex    = "Keep the index, or first build a replacement with CREATE INDEX CONCURRENTLY."

@@ -7,6 +7,7 @@ import (
 
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/activity"
 	"foreshadow/agent/rehearsal/release/facts"
 	"foreshadow/agent/rehearsal/workload"
 )
@@ -175,12 +176,13 @@ func checkDifferences(j *judgment) (found findings) {
 		judgeIndexesAtFullSize(j, touched), judgeHiddenLosses(j))
 }
 
-// judgeHiddenLosses objects if the migration may destroy data that the load reads, and that the instance lacks.
+// judgeHiddenLosses objects if the migration may destroy data that is read, and that the instance lacks.
 func judgeHiddenLosses(j *judgment) (found findings) {
 	for _, table := range j.Changed {
 		for _, d := range j.Differences.On(table.Schema + "." + table.Name) {
 			for _, column := range j.hiddenLosses(d, table) {
-				if j.loadReads(table, column) && !j.allowsLoss(table, column) {
+				mayBeRead := j.loadReads(table, column) || !j.account.On(activity.Scans, table.qualify("")).IsComplete
+				if mayBeRead && !j.allowsLoss(table, column) {
 					o := doubtAbout(difference.Record{d}, "data of "+table.qualify(column)+" may be lost")
 					o.Next += " If a loss is intended, acknowledge it with allow-loss."
 					found.add(o)

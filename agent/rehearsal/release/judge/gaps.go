@@ -3,7 +3,9 @@ package judge
 import (
 	"slices"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/activity"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/sql/quote"
 )
@@ -13,10 +15,13 @@ type Gap struct {
 	Relation, Column string // as in workload.Use
 }
 
+const actionGap = "Remove and restore it in one transaction."
+
 // checkGaps fails a migration that removes for a moment what a frequent statement uses, whether or not a call was due.
 // A statement without a forecast rate is unlikely to meet the gap.
 func checkGaps(j *judgment) (found findings) {
 	var remark string
+	var harms []harm
 	for _, gap := range j.Gaps {
 		name := gap.Relation
 		if gap.Column != "" {
@@ -34,15 +39,20 @@ func checkGaps(j *judgment) (found findings) {
 			cause := name + " does not exist between two transactions of the migration"
 			if j.Projection.Statements[i].Rate > 0 {
 				found.add(objection(rehearsal.Fail, "the application fails while the migration runs", cause,
-					"Remove and restore it in one transaction."))
+					actionGap))
 				return found
 			}
 			remark = cause
+		}
+		if i := slices.IndexFunc(j.Schema.Before, func(o catalog.Object) bool { return o.Name == name }); i >= 0 {
+			harms = append(harms, harm{what: "removes " + name + " between two of its transactions", id: "removes " + name + " for a moment",
+				step: j.stepNaming(j.Schema.Before[i]), tables: j.tablesBehind(j.Schema.Before[i]), use: activity.Any,
+				question: "Does the application use " + name + " during a deployment?", advice: actionGap})
 		}
 	}
 
 	if remark != "" {
 		found.remark("%s, so a rare statement could fail meanwhile", remark)
 	}
-	return found
+	return append(found, j.weigh(rehearsal.Unknown, "the application may fail while the migration runs", uniqueHarms(harms))...)
 }

@@ -5,7 +5,9 @@ package judge
 import (
 	"time"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/activity"
 )
 
 const (
@@ -38,14 +40,26 @@ type judgment struct {
 	Record
 	Limits
 	isAborted  bool              // by the migration's own error
+	isGlobal   bool              // the change can affect any statement
 	influences map[int]influence // by statement
 	covered    coverage
-	fullSize   *fullSizeEstimate // nil unless the migration was measured on a sample
+	account    *activity.Account
+	relations  map[uint32]catalog.Object // the tables and views before the migration
+	fullSize   *fullSizeEstimate         // nil unless the migration was measured on a sample
 }
 
 func newJudgment(record Record, limits Limits) *judgment {
 	j := &judgment{Record: record, Limits: limits, isAborted: record.isAbortedByError(), influences: map[int]influence{}}
+	j.relations = map[uint32]catalog.Object{}
+	for _, o := range record.Schema.Before {
+		if o.Kind == "table" || o.Kind == "view" {
+			j.relations[o.OID] = o
+		}
+	}
+	j.account = activity.NewAccount(record.Activity, j.replays())
+
 	reach := newReach(&record)
+	j.isGlobal = reach.isGlobal
 	for i, c := range record.Compared {
 		j.influences[i] = reach.influenceOn(c)
 	}

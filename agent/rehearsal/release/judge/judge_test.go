@@ -51,6 +51,7 @@ func healthyRecord(kind Kind) Record {
 		Before:     map[int]*workload.Probe{0: before},
 		Compared:   map[int]*Comparison{0: {Before: before, After: healthyProbe()}},
 		Runs:       map[string]*workload.Report{BaselineRun: {Calls: 200}}}
+	r.Activity.IsDeclared = true
 	if kind.ChangesServer() {
 		r.ServerSteps = []ServerStep{{Kind: Routine, Phase: "restart", Duration: ms}}
 		r.Runs[ChangedRun] = &workload.Report{Intended: 200, Calls: 200}
@@ -405,16 +406,21 @@ func TestPassRequiresMostOfTheLoad(t *testing.T) {
 	}
 	noLoad := func(r *Record) { *r = Record{Parsed: r.Parsed, Projection: &load.Projection{}} }
 
+	changesRole := onlyStep("ALTER ROLE web SET work_mem = 64")
+
 	checkVerdicts(t, Script, []verdictCase{
-		{"no load", noLoad, unknown, "could not be judged. Cause: there was no load"},
+		{"no load", noLoad, pass, "no statement of the application is known"},
+		{"new settings and no load", all(noLoad, func(r *Record) { r.Steps = []Step{newStep("ALTER ROLE web SET work_mem = 64")} }),
+			unknown, "could not be judged. Cause: there was no load"},
 		{"only the user's load", func(r *Record) { r.Projection.Statements[0].Measured = false }, pass, "not replayed"},
-		{"much is skipped", skips(workload.Statement{Measured: true, Time: 6}), unknown, "requires judging 95 %"},
-		{"little is skipped", skips(workload.Statement{Measured: true, Time: 5}), pass, "judged 1 of 2 statements, 95 %"},
+		{"much is skipped", all(changesRole, skips(workload.Statement{Measured: true, Time: 6})), unknown, "requires judging 95 %"},
+		{"little is skipped", all(changesRole, skips(workload.Statement{Measured: true, Time: 5})), pass, "judged 1 of 2 statements, 95 %"},
 		{"a pass names it", skips(workload.Statement{Measured: true, Time: 5}), pass, "Not checked: 1 statement that"},
 		{"the user's statement is skipped", skips(workload.Statement{}), unknown, "was not run: no types"},
-		{"much has no text", textless(0.06), unknown, "requires judging"},
-		{"little has no text", textless(0.04), pass, "judged 1 of 3"},
-		{"a new text is unread", all(textless(0.04), func(r *Record) { r.Projection.Unread = 1 }), unknown, "could not read the texts"},
+		{"much has no text", all(changesRole, textless(0.06)), unknown, "requires judging"},
+		{"little has no text", all(changesRole, textless(0.04)), pass, "judged 1 of 3"},
+		{"a new text is unread", all(changesRole, textless(0.04), func(r *Record) { r.Projection.Unread = 1 }),
+			unknown, "could not read the texts"},
 		{"hardly any rows", func(r *Record) { r.Projection.Statements[0].Rows = 11 }, unknown, "hardly any"},
 		{"some of the rows", func(r *Record) { r.Projection.Statements[0].Rows = 10 }, pass, ""},
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/activity"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/sql/quote"
 )
@@ -23,11 +24,11 @@ type TableChange struct {
 	Altered        []string // columns that were dropped, added again, or retyped with a rewrite
 	DroppedColumns []string
 
-	Rows      int64 // before the migration; 0 unless they were compared
-	Unpaired  int64 // changed rows that no key identifies
-	Losses    []Loss
-	Converted []Loss // changed values that are not known to be lost
-	Err       error  // why the rows could not be compared
+	Rows     int64 // before the migration; 0 unless they were compared
+	Unpaired int64 // changed rows that no key identifies
+	Losses   []Loss
+	Counts   []Loss // the deleted rows, and the changed values of each column, whether or not they are lost
+	Err      error  // why the rows could not be compared
 }
 
 // Loss counts the lost rows of a table, or the lost values of one column.
@@ -46,19 +47,19 @@ const (
 	Emptied     LossKind = "values are emptied"
 	Truncated   LossKind = "values are truncated or rounded"
 	Overwritten LossKind = "values are overwritten"
-	Changed     LossKind = "values are changed"   // only in TableChange.Converted
-	Filled      LossKind = "values are filled in" // likewise
+	Changed     LossKind = "values are changed" // only in TableChange.Counts
 )
 
 const actionLoss = "Change the migration to keep the data. If the loss is intended, add the comment " +
 	"/* foreshadow: allow-loss {names} */ to the migration, or give --allow-loss {literal} (in SQL, allow_loss = {literal})."
 
-// checkLosses fails a migration that destroys data that the load reads. What it drops is only noted, because the
-// statements that need it fail anyway.
+const actionUncompared = "Run the test again while nothing changes that table on the instance."
+
+// checkLosses fails a migration that destroys data, unless nothing reads it. checkRemovedNames judges what it drops.
 func checkLosses(j *judgment) (found findings) {
-	const summary = "the migration loses data that the application reads"
 	var causes rehearsal.Notes
 	var names []string
+	var harms []harm
 	step := noStep
 	for _, table := range j.Changed {
 		found.add(reportUncompared(j, table)...)
@@ -66,37 +67,36 @@ func checkLosses(j *judgment) (found findings) {
 			continue
 		}
 
-		for _, conversion := range table.Converted {
-			if j.loadReads(table, conversion.Column) && !j.allowsLoss(table, conversion.Column) {
-				found.note(notChecked, "whether the application can use the new values, as %s", table.describe(conversion))
-			} else {
-				found.remark("%s", table.describe(conversion))
-			}
-		}
 		for _, loss := range table.Losses {
-			cause := table.describe(loss)
+			name := table.qualify(loss.Column)
 			switch {
 			case j.allowsLoss(table, loss.Column):
-				found.remark("%s, as acknowledged", cause)
-			case !j.loadReads(table, loss.Column):
-				found.remark("%s, which no statement of the load reads", cause)
-			default:
+				found.remark("%s, as acknowledged", table.describe(loss))
+			case j.loadReads(table, loss.Column):
 				if len(causes) == 0 {
 					step = j.stepThatLost(table, loss.Column)
 				}
-				causes = append(causes, cause)
-				names = append(names, table.qualify(loss.Column))
+				causes = append(causes, table.describe(loss))
+				names = append(names, name)
+			default:
+				harms = append(harms, harm{what: "loses data (" + table.describe(loss) + ")", id: "loses data of " + name,
+					step: j.stepThatLost(table, loss.Column), tables: []string{table.qualify("")}, use: activity.Scans,
+					advice: adviseOnLoss(name)})
 			}
 		}
 	}
 
-	if list := strings.Join(names, ", "); list != "" {
-		f := objection(rehearsal.Fail, summary,
-			causes.String(), quote.Fill(actionLoss, quote.Fields{"names": list, "literal": quote.Standard(list)})).at(step)
+	if len(names) > 0 {
+		f := objection(rehearsal.Fail, "the migration loses data that the application reads", causes.String(),
+			adviseOnLoss(strings.Join(names, ", "))).at(step)
 		f.blamesStep = true
 		found.add(f)
 	}
-	return found
+	return append(found, j.weigh(rehearsal.Fail, "the migration loses data that the application may read", harms)...)
+}
+
+func adviseOnLoss(names string) string {
+	return quote.Fill(actionLoss, quote.Fields{"names": names, "literal": quote.Standard(names)})
 }
 
 // reportUncompared reports the data of a table whose values were not compared.
@@ -118,18 +118,21 @@ func reportUncompared(j *judgment, table TableChange) (found findings) {
 		return found
 	}
 
-	cause := table.Err.Error()
-	if refused, ok := errors.AsType[*pgconn.PgError](table.Err); ok {
+	isUnread := !j.loadReads(table, "") && j.account.On(activity.Scans, name).IsComplete
+	if j.allowsLoss(table, "") || isUnread {
+		found.remark("%s", table.describeError())
+	} else {
+		found.add(objection(rehearsal.Unknown, "the migration may lose data", table.describeError(), actionUncompared))
+	}
+	return found
+}
+
+func (t TableChange) describeError() string {
+	cause := t.Err.Error()
+	if refused, ok := errors.AsType[*pgconn.PgError](t.Err); ok {
 		cause = Refusal(refused)
 	}
-	cause = "the rows of " + name + " could not be compared: " + cause
-	if j.allowsLoss(table, "") || !j.loadReads(table, "") {
-		found.remark("%s", cause)
-		return found
-	}
-	found.add(objection(rehearsal.Unknown, "the migration may lose data", cause,
-		"Run the test again while nothing changes that table on the instance."))
-	return found
+	return "the rows of " + t.qualify("") + " could not be compared: " + cause
 }
 
 func (t TableChange) describe(loss Loss) string {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/rehearsal/workload"
 )
 
@@ -27,10 +28,17 @@ func TestLossFailsIfReadAndNotAcknowledged(t *testing.T) {
 	unused := func(r *Record) { r.Compared[0].Uses = nil }
 	queried := func(r *Record) { r.Compared[0].Before.Locks[0].Mode = "AccessShareLock" }
 	noRows := func(r *Record) { r.Compared[0].After.Calls = make([]workload.Outcome, 4) }
+	counted := change(TableChange{Counts: []Loss{{Changed, "total", 7}}})
+	expects := func(name string, least, most int64) edit {
+		return func(r *Record) {
+			r.Schema.Before = []catalog.Object{tableObject("orders", ordersOID), columnObject("orders", ordersOID, "total")}
+			r.ExpectedRows = []ExpectedRows{{name, least, most}}
+		}
+	}
 
 	checkVerdicts(t, Script, []verdictCase{
 		{"rows", change(deleted), fail, "43 of 100 rows are deleted in public.orders"},
-		{"unread rows", all(change(deleted), unused), pass, "which no statement of the load reads"},
+		{"unread rows", all(change(deleted), unused), pass, "Evidence: the migration loses data (43 of 100 rows"},
 		{"acknowledged rows", change(deleted, "orders"), pass, "as acknowledged"},
 		{"no rows are left", all(change(deleted, "orders"), noRows), pass, "as acknowledged"},
 		{"no rows for another reason", all(change(emptied("total"), "orders"), noRows), unknown, "finds no rows"},
@@ -44,8 +52,14 @@ func TestLossFailsIfReadAndNotAcknowledged(t *testing.T) {
 		{"dropped table", all(change(TableChange{Dropped: true}), unused), pass, "drops table public.orders"},
 		{"not compared", change(uncompared), unknown, "could not be compared: it changed"},
 		{"not compared or read", all(change(uncompared), unused), pass, "could not be compared"},
-		{"conversion", change(TableChange{Converted: []Loss{{Changed, "id", 7}}}), pass, "use the new values, as 7 of 100 values are changed"},
-		{"unread conversion", change(TableChange{Converted: []Loss{{Filled, "total", 7}}}), pass, "; 7 of 100 values are filled in"},
+		{"changed values", counted, pass, "Changed: 7 of 100 values are changed in public.orders.total."},
+		{"as many as expected", all(counted, expects("orders.total", 7, 7)), pass, "7 of 100"},
+		{"more than expected", all(counted, expects("public.orders.total", 0, 3)), fail, "in public.orders.total instead of 0 to 3"},
+		{"fewer than expected", all(counted, expects("orders", 1, 1)), fail, "0 rows are deleted in public.orders instead of 1"},
+		{"misspelled name", all(counted, expects("order.total", 0, 0)), unknown, "does not give an existing table or column"},
+		{"rows that unknown statements may read", all(change(deleted), unused, withoutEvidence), fail, "--allow-loss 'public.orders'"},
+		{"acknowledged without evidence", all(change(deleted, "orders"), unused, withoutEvidence), pass, "as acknowledged"},
+		{"not compared without evidence", all(change(uncompared), unused, withoutEvidence), unknown, "could not be compared"},
 		{"no key", change(TableChange{Unpaired: 3}), pass, "only counted"},
 	})
 }

@@ -4,9 +4,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/activity"
+	"foreshadow/agent/rehearsal/release/facts"
 )
 
 // Privilege is one kind of access that a role can have to a relation.
@@ -36,8 +40,43 @@ func checkPrivileges(j *judgment) (found findings) {
 		found.remark("%s", describe(unneeded, ", which none of its known statements needs"))
 	}
 
+	found.add(j.weigh(rehearsal.Unknown, "the migration removes a privilege", j.lostGrants())...)
+
 	unavailable := func(c *Comparison) string { return c.After.RoleUnavailable }
 	return append(found, j.noteUnchecked("the privileges of a statement's own role", unavailable)...)
+}
+
+// lostGrants returns the objects that keep their names, but not all their grants. Unlike LostPrivileges, it covers roles
+// without known statements.
+func (j *judgment) lostGrants() (harms []harm) {
+	for _, o := range j.Schema.Removed {
+		replacement, isReplaced := j.Schema.Replacement(o)
+		if o.Kind != "access to" || !isReplaced {
+			continue
+		}
+
+		kept := facts.Grants([]catalog.Object{replacement}, o.Name)
+		lost := slices.DeleteFunc(facts.Grants([]catalog.Object{o}, o.Name), func(g facts.Grant) bool {
+			isOwner := strings.Contains(replacement.Definition, " OWNER TO "+g.Role+";")
+			isColumnGone := g.Columns != "" && slices.ContainsFunc(j.Schema.Removed, func(column catalog.Object) bool {
+				return column.Kind == "column" && column.Name == o.Name+"."+strings.Trim(g.Columns, "()")
+			})
+			return isOwner || isColumnGone || slices.Contains(kept, g)
+		})
+		if len(lost) == 0 {
+			continue
+		}
+
+		// The definition of a view or a function names its tables.
+		subject := o
+		if i := slices.IndexFunc(j.Schema.Before, func(other catalog.Object) bool { return other.Name == o.Name && other.Kind != o.Kind }); i >= 0 {
+			subject = j.Schema.Before[i]
+		}
+		harms = append(harms, harm{what: fmt.Sprintf("takes %s on %s from %s", lost[0].Access, o.Name, lost[0].Role),
+			id: "drops or changes " + o.Title(), step: j.stepNaming(subject), tables: j.tablesBehind(subject), use: activity.Any,
+			question: "Does the application need a privilege on " + o.Name + " that the migration takes away?", advice: advicePrivilege})
+	}
+	return harms
 }
 
 // noteUnchecked names a check that was omitted for a statement on whose rows the migration acts. reasonFor returns "" if

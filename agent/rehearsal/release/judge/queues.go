@@ -47,7 +47,7 @@ const (
 // checkQueues objects if a lock request would wait for the primary's long transactions, because all later calls on the
 // table would wait behind it.
 func checkQueues(j *judgment) (found findings) {
-	if j.needsLockTimeout() && len(j.Contention.Ages[series.LockSchema.Name]) == 0 {
+	if j.needsLockTimeout() && len(j.Compared) > 0 && len(j.Contention.Ages[series.LockSchema.Name]) == 0 {
 		found.note(notChecked, "lock queues, because the agent has no samples of the primary's locks")
 	}
 

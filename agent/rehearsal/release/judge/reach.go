@@ -40,7 +40,7 @@ func newReach(r *Record) reach {
 	x := reach{Record: r, touched: r.touchedNames(), actedOn: difference.Names{}, rewritten: difference.Names{},
 		slowerWrites: difference.Names{}, referenced: difference.Names{}, routines: r.Schema.Routines(),
 		relationNames: map[uint32]string{}}
-	x.isGlobal = r.Kind.ChangesServer() || slices.ContainsFunc(r.Steps, func(s Step) bool { return s.Facts.AffectsAll })
+	x.isGlobal = r.changesSettings()
 	for _, o := range r.Schema.Before {
 		x.relationNames[o.OID] = o.RelationName
 	}
@@ -70,6 +70,11 @@ func newReach(r *Record) reach {
 	return x
 }
 
+// changesSettings reports whether the change has effects that only the calls of the load can show.
+func (r *Record) changesSettings() bool {
+	return r.Kind.ChangesServer() || slices.ContainsFunc(r.Steps, func(s Step) bool { return s.Facts.AffectsAll })
+}
+
 // isTriggerFunction reports whether only the writes to some tables call a function.
 func (r *Record) isTriggerFunction(o catalog.Object) bool {
 	name := facts.NameOf(o)
@@ -80,7 +85,7 @@ func (x reach) influenceOn(c *Comparison) influence {
 	query := x.queryOf(c)
 	hasRun := c.Kind == Replayed && c.Before.Result().Failed() < int64(len(c.Before.Calls))
 	callsUnknownCode := !query.IsParsed || !hasRun && x.routines.HasAny(slices.Collect(maps.Keys(query.Names))...)
-	if x.isGlobal || callsUnknownCode || c.Kind == NewVersion {
+	if x.isGlobal || callsUnknownCode && len(x.actedOn) > 0 || c.Kind == NewVersion {
 		return actsOnRows
 	}
 

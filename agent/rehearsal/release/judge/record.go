@@ -8,6 +8,7 @@ import (
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/activity"
 	"foreshadow/agent/rehearsal/load"
 	"foreshadow/agent/rehearsal/queries"
 	"foreshadow/agent/rehearsal/release/facts"
@@ -54,14 +55,13 @@ type Record struct {
 
 	UntypedParameters bool // the application leaves the types of parameters to the server
 	Preparation       Preparation
-	SetsSearchPath    bool // sessions of the primary choose their schemas, which pg_stat_statements does not record
 
 	// At the end of the test, the instance is compared with the primary again.
 	ComparedAgain    bool
 	DifferencesAfter difference.Record
 
-	Shared    SharedIDs
-	Dismissed []string // identifiers of statements and of doubts
+	Activity  activity.Record // of the primary
+	Dismissed []string        // identifiers of statements and of doubts
 
 	// The load. Statements are identified by their index in Projection.
 	Projection *load.Projection
@@ -87,6 +87,9 @@ type Record struct {
 	LostPrivileges []Privilege
 	Changed        []TableChange // without the migration tool's own tables
 	AllowedLosses  []string      // acknowledged tables and columns, quoted where necessary
+	ExpectedRows   []ExpectedRows
+	OwnRows        []OwnRows
+	BrokenRoutines []BrokenRoutine
 	Needs          *rehearsal.Needs
 	Safer          []string // replacements for Result.UnsafeStatement
 
@@ -166,10 +169,9 @@ type Comparison struct {
 	Kind          ComparisonKind
 	Before, After *workload.Probe
 	Skipped       workload.Skipped
-	Uses          []workload.Use    // before the change; empty if unknown
-	Sources       []workload.Source // likewise
-	Recheck       workload.Recheck  // set if no call succeeded before the change
-	ResultKnown   bool              // the result is repeatable, and was compared
+	Uses          []workload.Use   // before the change; empty if unknown
+	Recheck       workload.Recheck // set if no call succeeded before the change
+	ResultKnown   bool             // the result is repeatable, and was compared
 	ResultChanged bool
 }
 

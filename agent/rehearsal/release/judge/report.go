@@ -51,9 +51,17 @@ func (p *report) add(f finding, phase string) {
 	case f.marksStep:
 		p.markStep(f, f.stepDetail)
 	case f.preventsPass() && phase != "" && !f.isUnlisted:
-		p.lines = append(p.lines, rehearsal.NewCheck(phase, f.Verdict, f.Cause))
+		p.addLine(f, phase)
 	}
 	p.found.add(f)
+}
+
+func (p *report) addLine(f finding, phase string) {
+	line := rehearsal.NewCheck(phase, f.Verdict, f.Cause)
+	if f.showsDismissal {
+		line.Detail += " (identifier " + f.Dismissal + ")"
+	}
+	p.lines = append(p.lines, line)
 }
 
 func (p *report) markStep(f finding, detail string) {
@@ -96,6 +104,8 @@ func (p *report) summarizePass() string {
 		return "no new statement is rejected or reads too much"
 	case p.Kind.ChangesServer():
 		return "no query got slower, failed or returned other rows"
+	case len(p.Compared) == 0:
+		return "no check has found a harm, and no statement of the application is known"
 	}
 	return "no lock blocks the load for more than " + units.Duration(p.MaxBlock) + ", and no query got slower or failed"
 }

@@ -29,6 +29,7 @@ type judgedStatement struct {
 	text       string
 	query      facts.Query
 	primary    *rehearsal.Baseline // nil if the user supplied the statement
+	time       float64             // its weight in the load
 
 	id, calls string // see load.Projection.Identify
 }
@@ -48,7 +49,7 @@ func (s judgedStatement) dismissal() string {
 // coverage summarizes the findings on all statements. Its lists begin with those that take the most time.
 type coverage struct {
 	failed, unjudged   []judgedStatement
-	unaffected         []judgedStatement // unjudged too, but the change cannot affect them
+	unaffected         []judgedStatement // unjudged too, but the change cannot affect them, or own rows stand for them
 	lines              []rehearsal.Statement
 	byIndex            map[int]judgedStatement
 	judged, total      int
@@ -56,16 +57,12 @@ type coverage struct {
 	unaffectedShare    float64 // of that time, in unjudged statements that the change cannot affect
 	replanned, results int
 	reshaped           []judgedStatement // have other result columns
-	mayBeIncomplete    bool              // the primary may have statements that pg_stat_statements hides
 }
 
 func (c coverage) String() string {
 	text := fmt.Sprintf("judged %d of %d statements", c.judged, c.total)
 	if math.IsNaN(c.share) {
 		return text + "; the primary's load was not replayed"
-	}
-	if c.mayBeIncomplete {
-		return text + ", but their query IDs may also stand for others"
 	}
 	return fmt.Sprintf("%s, %.0f %% of the primary's time", text, math.Floor(100*c.share+1e-9))
 }
@@ -122,12 +119,12 @@ func (j *judgment) judgeStatements() coverage {
 		line := j.lineAfter(c, f, j.influences[i])
 		sum.lines = append(sum.lines, line)
 
-		s := judgedStatement{statementVerdict: f, comparison: c, text: line.Text, query: j.queryOf(c), primary: line.Primary}
+		s := judgedStatement{statementVerdict: f, comparison: c, text: line.Text, query: j.queryOf(c), primary: line.Primary, time: timeOf(i)}
 		s.suspect = s.suspect && j.influences[i] != untouched
 		s.id, s.calls = j.Projection.Identify(i)
 		sum.byIndex[i] = s
 		allTime += timeOf(i)
-		if f.verdict == rehearsal.Unknown && j.isUnaffected(i) {
+		if f.verdict == rehearsal.Unknown && (j.isUnaffected(i) || j.isCoveredByOwnRows(s)) {
 			sum.unaffected = append(sum.unaffected, s)
 			unaffectedTime += timeOf(i)
 			continue
@@ -188,56 +185,6 @@ func checkStatements(j *judgment) (found findings) {
 	}
 	f.Next = cmp.Or(f.advice, "Compare the statement's plans and results in foreshadow.rehearsal_statements.") + failed[0].dismissal()
 	return append(j.listStatements(failed), f)
-}
-
-// checkCoverage objects if too little was judged for a pass.
-func checkCoverage(j *judgment) (found findings) {
-	covered := j.covered
-	covered.unjudged = slices.Concat(covered.unjudged, covered.unaffected)
-	found = j.listStatements(covered.unjudged)
-	if more := j.Projection.Textless; more > 0 {
-		found.list(PhaseStatement, fmt.Sprint(more, " more"), rehearsal.Unknown, "the agent has not read their texts; see foreshadow status")
-	}
-	if n := len(j.covered.unjudged); n > 0 {
-		found.note(notChecked, "%s that the change can affect, which could not be replayed", count(n, "statement"))
-	}
-	found.add(j.noteUnchecked("the states that a statement writes", (*Comparison).statesUnavailable)...)
-	for _, o := range j.Schema.Added { // calls show only its errors and its work, and only for the replayed values
-		if o.Kind == "trigger" && slices.ContainsFunc(j.Queries, func(q facts.Query) bool { return q.Written[o.RelationName] }) {
-			found.note(notChecked, "what a new trigger on %s stores, and its effect on rare values", o.RelationName)
-		}
-	}
-
-	o := objection(rehearsal.Unknown, subjects[j.Kind]+" ran, but could not be judged", "",
-		"Check the listed statements by hand, or give runnable ones in the parameter statements.")
-	decisive := slices.IndexFunc(covered.unjudged, func(s judgedStatement) bool { return s.primary == nil || s.suspect })
-	replayed := j.Projection.Fidelity(j.callsBefore(func(i int) bool { return !j.isUnaffected(i) }))
-
-	switch {
-	case decisive >= 0:
-		o.Cause = covered.unjudged[decisive].String()
-		o.Next = cmp.Or(covered.unjudged[decisive].advice, o.Next) + covered.unjudged[decisive].dismissal()
-	case j.Projection.Unread > 0:
-		o.Cause = fmt.Sprintf("the agent could not read the texts of new statements (%d)", j.Projection.Unread)
-		o.Next = "See foreshadow status for the reason, and run the test again."
-	case covered.total == 0 || len(j.Projection.Statements) == 0:
-		o.Cause = "there was no load to judge it by"
-		o.Next = "Run the application with pg_stat_statements enabled, or set the parameter statements."
-	case covered.share+covered.unaffectedShare < minJudgedShare || covered.judged == 0 && covered.unaffectedShare == 0:
-		o.Cause = fmt.Sprintf("a pass requires judging %.0f %% of the primary's time", 100*minJudgedShare)
-		if len(covered.unjudged) > 0 {
-			o.Cause += ", but " + covered.unjudged[0].String()
-			o.Next += covered.unjudged[0].dismissal()
-		}
-	case replayed.InconclusiveReason() != "":
-		worst := covered.byIndex[replayed.Worst]
-		o.Cause = replayed.InconclusiveReason() + ", above all " + rehearsal.OneLine(worst.text) + worst.calls
-		o.Next += worst.dismissal()
-	}
-	if o.Cause != "" {
-		found.add(o)
-	}
-	return found
 }
 
 // listStatements lists statements as steps. A tester may not be allowed to read the primary's statements, and sees only

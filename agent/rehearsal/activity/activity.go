@@ -1,0 +1,205 @@
+// Package activity decides whether the known statements explain how production uses a table or an index. If they do not,
+// the application has statements that a test cannot call: pg_stat_statements may have evicted them or merged them with
+// others, or they may reach another schema through their own search_path. Package judge calls it. It uses no server or clock.
+package activity
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/forecast"
+	"foreshadow/sql/units"
+)
+
+// Reading holds the primary's counters at one time.
+type Reading struct {
+	At        time.Time // zero if there is no reading
+	Relations []catalog.Activity
+	Usage     []forecast.RoleUsage
+}
+
+// Record holds what is known of the primary's activity. The zero value is no evidence.
+type Record struct {
+	IsDeclared   bool // the user has stated that the test's statements are all that count
+	Now, Earlier Reading
+	Logged       []forecast.Transactions // by the change log, since Earlier
+}
+
+// Use is a set of ways to use a table.
+type Use int
+
+// Ways to use a table. A statement that updates or deletes rows also scans it.
+const (
+	Scans Use = 1 << iota
+	Inserts
+	Updates
+	Deletes
+
+	Writes = Inserts | Updates | Deletes
+	Any    = Scans | Writes
+)
+
+// Evidence says whether the known statements are all that use a relation in some way.
+type Evidence struct {
+	IsComplete bool
+	Text       string // a clause that gives the figures
+}
+
+const (
+	// fullPeriod is long enough to contain an application's daily work.
+	fullPeriod = 24 * time.Hour
+	// reportDelay is how much later than pg_stat_statements the counters can show the work of a busy session.
+	reportDelay = 2 * time.Second
+
+	// Index builds, dumps and the agent's copy scan even an unused table, and the agent looks up its key every hour. The
+	// loading of a database, which precedes the agent, adds more.
+	backgroundScans        = 20
+	backgroundScansPerHour = 3
+	initialScans           = 100
+	initialRows            = 100
+)
+
+// Account compares the counters of each relation with the work of the known statements.
+type Account struct {
+	Record
+	relations     map[string]catalog.Activity // by name; a partition has the entry of its root
+	earlier       map[uint32]catalog.Counters
+	total, recent ledger
+	isInUse       bool // some table shows more than maintenance
+}
+
+// NewAccount adds up the work of all statements. replays has those that the test has called, by fingerprint.
+func NewAccount(r Record, replays map[string]Replay) *Account {
+	a := &Account{Record: r, relations: map[string]catalog.Activity{}, earlier: map[uint32]catalog.Counters{}}
+	byOID := map[uint32]catalog.Activity{}
+	for _, relation := range r.Now.Relations {
+		byOID[relation.OID] = relation
+	}
+	for _, relation := range r.Now.Relations {
+		a.relations[relation.Relation] = relation
+		if root, isPartition := byOID[relation.Root]; isPartition {
+			a.relations[relation.Relation] = root
+		}
+	}
+	for _, relation := range r.Earlier.Relations {
+		a.earlier[relation.OID] = relation.Counters
+	}
+
+	a.isInUse = slices.ContainsFunc(r.Now.Relations, a.showsUse)
+	a.total, a.recent = addUpStatements(r, a.relations, replays)
+	return a
+}
+
+func (a *Account) period() time.Duration { return a.Now.At.Sub(a.Earlier.At) }
+
+func (a *Account) showsUse(relation catalog.Activity) bool {
+	recent, isComparable := relation.Since(a.earlier[relation.OID])
+	switch {
+	case relation.IsIndex: // it has no count of key checks
+		return false
+	case a.Earlier.At.IsZero() || !isComparable:
+		return relation.Scans-relation.KeyChecks > initialScans
+	}
+
+	background := backgroundScans + backgroundScansPerHour*a.period().Hours()
+	return recent.Scans-recent.KeyChecks+recent.Inserts > background || relation.Scans-relation.KeyChecks > initialScans+background
+}
+
+// Pages returns the size of a relation on the primary. ok is false if it is unknown.
+func (a *Account) Pages(relation string) (pages float64, ok bool) {
+	found, ok := a.relations[relation]
+	return found.Pages, ok
+}
+
+// On returns the evidence on some uses of a table or an index. Of several relations, only the sum is compared.
+func (a *Account) On(use Use, relations ...string) Evidence {
+	switch {
+	case a.IsDeclared:
+		return Evidence{true, "only_statements declares that no other statement counts"}
+	case a.Now.At.IsZero():
+		return Evidence{false, "nothing is known of how production uses it"}
+	case !a.isInUse:
+		return Evidence{false, "the primary's counters show no application at work"}
+	case len(relations) == 0:
+		return Evidence{true, "no known statement needs it"}
+	}
+
+	recent, isComparable := a.sum(a.recent, relations, a.earlier)
+	period := a.period()
+	isComparable = isComparable && !a.Earlier.At.IsZero()
+	if isComparable {
+		recent.known = scaled(recent.known, 1+reportDelay.Seconds()/max(period, reportDelay).Seconds())
+		recent.background += backgroundScansPerHour * period.Hours()
+		recent.period = "in the last " + units.Duration(period.Round(time.Second))
+
+		// A short period without a known call may be a pause of the application.
+		if e := recent.compare(use); !e.IsComplete || recent.calls > 0 || period >= fullPeriod || use == Inserts {
+			return e
+		}
+	}
+
+	// The inserted rows include the first ones, which no statement of the application has written.
+	total, _ := a.sum(a.total, relations, nil)
+	total.background = initialScans + recent.background
+	total.period = "since the statistics were reset"
+	total.backgroundRows = initialRows
+	return total.compare(use &^ Inserts)
+}
+
+// balance holds the counted and the explained work on some relations in one period.
+type balance struct {
+	work
+	name, period string
+	counted      catalog.Counters
+
+	background, backgroundRows float64 // the scans and the written rows that need no explanation
+}
+
+// sum returns the balance since the earlier counters. ok is false if these have been reset.
+func (a *Account) sum(l ledger, relations []string, earlier map[uint32]catalog.Counters) (b balance, ok bool) {
+	b.name = relations[0]
+	ok = true
+	for _, name := range relations {
+		relation := a.relations[name] // the primary lacks a table that was created on the instance, so nothing uses it
+		growth, hasGrown := relation.Since(earlier[relation.OID])
+		ok = ok && hasGrown
+		b.counted = b.counted.Plus(growth)
+		b.background += backgroundScans + growth.KeyChecks
+		b.add(l.relations[relation.Relation])
+	}
+	return b, ok
+}
+
+func scaled(c catalog.Counters, by float64) catalog.Counters {
+	return catalog.Counters{Scans: c.Scans * by, Inserts: c.Inserts * by, Updates: c.Updates * by, Deletes: c.Deletes * by}
+}
+
+func (b balance) compare(use Use) Evidence {
+	for _, c := range []struct {
+		use                     Use
+		what                    string
+		counted, known, allowed float64
+	}{
+		{Inserts, "inserted rows", b.counted.Inserts, b.known.Inserts, 0},
+		{Updates, "updated rows", b.counted.Updates, b.known.Updates, b.backgroundRows},
+		{Deletes, "deleted rows", b.counted.Deletes, b.known.Deletes, b.backgroundRows},
+		{Scans, "scans", b.counted.Scans, b.known.Scans, b.background},
+	} {
+		if use&c.use != 0 && b.unbounded&c.use == 0 && c.counted > c.known+c.allowed {
+			return Evidence{false, fmt.Sprintf("the known statements explain only %.0f of the %.0f %s of %s %s",
+				c.known, c.counted, c.what, b.name, b.period)}
+		}
+	}
+
+	what := "use"
+	if use&Scans == 0 {
+		what = "writes"
+	}
+	if b.calls == 0 {
+		return Evidence{true, fmt.Sprintf("the counters of %s show no %s by the application %s", b.name, what, b.period)}
+	}
+	return Evidence{true, fmt.Sprintf("%.0f calls of known statements explain the %s that the counters of %s show %s",
+		b.calls, what, b.name, b.period)}
+}

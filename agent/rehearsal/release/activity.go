@@ -1,0 +1,35 @@
+package release
+
+import (
+	"context"
+
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/rehearsal/activity"
+)
+
+// readCounters returns nil if the primary's counters are unknown or unneeded. A harm then has no evidence to excuse it.
+func (t *measurement) readCounters(ctx context.Context) []catalog.Activity {
+	if t.source.Activity == nil || !t.options.load.Projected || t.Kind.ChangesServer() {
+		return nil
+	}
+	counters, err := t.source.Activity(ctx)
+	if err != nil && ctx.Err() == nil {
+		t.runner.Log.Warn("could not read the counters of the primary's tables for a release test", "error", err)
+	}
+	return counters
+}
+
+// readActivity must follow the selection of the load.
+func (t *measurement) readActivity(ctx context.Context, counters []catalog.Activity) activity.Record {
+	record := activity.Record{IsDeclared: !t.options.load.Projected}
+	if counters == nil {
+		return record
+	}
+
+	record.Now = activity.Reading{At: t.runner.Now(), Relations: counters, Usage: t.source.Usage()}
+	record.Earlier.At, record.Earlier.Relations, record.Earlier.Usage = t.source.Baseline()
+	if t.source.Written != nil && !record.Earlier.At.IsZero() {
+		record.Logged, _ = t.source.Written(ctx, record.Earlier.At) // without the change log, the counters alone decide
+	}
+	return record
+}

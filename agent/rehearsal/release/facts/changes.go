@@ -1,0 +1,129 @@
+package facts
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/agent/postgres/catalog"
+)
+
+// After returns the catalog after the migration, without the parts of new relations.
+func (s Schema) After() []catalog.Object {
+	return slices.Concat(missingFrom(s.Removed, s.Before), s.Added)
+}
+
+// Replacement returns the object that has taken the kind and the name of a removed one.
+func (s Schema) Replacement(removed catalog.Object) (catalog.Object, bool) {
+	i := slices.IndexFunc(s.Added, func(o catalog.Object) bool { return o.Kind == removed.Kind && o.Name == removed.Name })
+	if i < 0 {
+		return catalog.Object{}, false
+	}
+	return s.Added[i], true
+}
+
+// ChangedNames returns the unqualified names of the relations, columns, functions and types that have changed.
+func (s Schema) ChangedNames() []string {
+	names := Names{}
+	for _, o := range slices.Concat(s.Removed, s.Added) {
+		if slices.Contains([]string{"table", "view", "column", "function", "type", "sequence"}, o.Kind) {
+			names[NameOf(o)] = true
+			names[o.Column] = true
+		}
+	}
+	delete(names, "")
+	return slices.Collect(maps.Keys(names))
+}
+
+// ChangedWrites returns the tables, qualified and quoted, on which a write can have another outcome than before.
+func (s Schema) ChangedWrites() []string {
+	changed := map[string]bool{}
+	for _, o := range s.Added {
+		changed[o.Relation] = changed[o.Relation] || s.Restricts(o) || HidesRows(o) || o.Kind == "default"
+	}
+	for _, o := range s.Removed {
+		changed[o.Relation] = changed[o.Relation] || o.Kind == "column" || HidesRows(o)
+	}
+
+	code := s.Callers(s.ChangedNames()...)
+	for _, o := range s.After() {
+		isCode := o.Kind == "trigger" || o.Kind == "rule"
+		changed[o.Relation] = changed[o.Relation] || isCode && difference.NamesIn(o.Definition).HasAny(code...)
+	}
+
+	var tables []string
+	for _, o := range s.Before {
+		if o.Kind == "table" && changed[o.Relation] {
+			tables = append(tables, o.Relation)
+		}
+	}
+	return tables
+}
+
+// Callers adds to some names those of the functions and views that use them after the migration, also indirectly.
+func (s Schema) Callers(names ...string) []string {
+	uses := map[string]Names{}
+	for _, o := range s.After() {
+		if o.Kind == "function" || o.Kind == "view" {
+			used := difference.NamesIn(o.Definition)
+			maps.Copy(used, uses[NameOf(o)]) // of overloaded functions
+			uses[NameOf(o)] = used
+		}
+	}
+
+	all := slices.Clone(names)
+	for found := names; len(found) > 0; {
+		var callers []string
+		for name, used := range uses {
+			if used.HasAny(found...) {
+				callers = append(callers, name)
+				delete(uses, name)
+			}
+		}
+		all = append(all, callers...)
+		found = callers
+	}
+	return all
+}
+
+// NewColumns returns the columns of a table that the running application cannot know. A renamed one is not among them.
+func (s Schema) NewColumns(relation string) (names []string) {
+	for _, o := range s.Added {
+		existed := func(old catalog.Object) bool {
+			return old.Kind == "column" && old.Relation == relation && (old.Column == o.Column || old.OID == o.OID && old.Number == o.Number)
+		}
+		if o.Kind == "column" && o.Relation == relation && !slices.ContainsFunc(s.Removed, existed) {
+			names = append(names, o.Column)
+		}
+	}
+	return names
+}
+
+// GivesValue reports whether the migration adds a default or an identity to the column of an object.
+func (s Schema) GivesValue(o catalog.Object) bool {
+	return HasPart(s.Added, o, "default") || slices.ContainsFunc(s.Added, func(sequence catalog.Object) bool {
+		return sequence.Kind == "sequence" && strings.Contains(sequence.Definition, "max("+o.Name+")")
+	})
+}
+
+// Grant is a privilege in the access list of an object. Role is quoted where necessary.
+type Grant struct{ Access, Columns, Role string }
+
+var grantStatement = regexp.MustCompile(`GRANT (\w+) (\(.*?\))? ON .*? TO ("(?:[^"]|"")+"|\S+) `)
+
+// Grants returns the privileges on the object that has a name, other than those of its owner.
+func Grants(objects []catalog.Object, name string) (grants []Grant) {
+	for _, o := range objects {
+		if o.Kind != "access to" || o.Name != name {
+			continue
+		}
+		for _, match := range grantStatement.FindAllStringSubmatch(o.Definition, -1) {
+			if !strings.Contains(o.Definition, " OWNER TO "+match[3]+";") {
+				grants = append(grants, Grant{match[1], match[2], match[3]})
+			}
+		}
+	}
+	return grants
+}

@@ -1,0 +1,116 @@
+package facts
+
+import (
+	"slices"
+
+	"foreshadow/sql/lexer"
+)
+
+// Routine holds the parts of a body in PL/pgSQL or SQL that the server resolves only when it runs them.
+type Routine struct {
+	Queries   []string          // its statements, and its expressions as queries; without dynamic SQL
+	Variables map[string]string // the table whose rows a variable holds, or ""
+}
+
+// ReadRoutine separates the SQL of a body from the control structures around it.
+func ReadRoutine(body string) Routine {
+	r := Routine{Variables: map[string]string{}}
+	isDeclaration := false
+	for _, text := range lexer.Statements(body) {
+		code := codeStatement{text, significantTokens(text)}
+		for len(code.tokens) > 0 {
+			isDeclaration = code.tokens[0].Is("declare") || isDeclaration && !code.tokens[0].Is("begin")
+			code = r.addCode(code, isDeclaration)
+		}
+	}
+	return r
+}
+
+// addCode reads the first control structure or statement, and returns what follows it.
+func (r *Routine) addCode(code codeStatement, isDeclaration bool) (rest codeStatement) {
+	startsWith := func(words ...string) bool { return slices.ContainsFunc(words, code.tokens[0].Is) }
+	var part codeStatement
+	switch {
+	case startsWith("declare", "begin", "else", "exception", "loop"):
+		return code.skip(1)
+	case startsWith("<<"):
+		label, rest := code.skip(1).cut(">>")
+		r.declare(label)
+		return rest
+	case isDeclaration:
+		code, part = code.cut(":=", "=", "default", "for", "is")
+		r.declare(code)
+	case startsWith("if", "elsif", "elseif", "while", "case"):
+		part, rest = code.skip(1).cut("then", "loop", "when")
+		if startsWith("case") {
+			_, rest = rest.cut("then")
+		}
+	case startsWith("when"):
+		_, rest = code.cut("then")
+	case startsWith("for", "foreach"):
+		code, rest = code.skip(1).cut("loop")
+		code, part = code.cut("in")
+		r.declare(code)
+	case startsWith("open"):
+		_, part = code.cut("for")
+	case startsWith("return", "perform"):
+		part = code.skip(1)
+		if len(part.tokens) > 0 && (part.tokens[0].Is("query") || part.tokens[0].Is("next")) {
+			part = part.skip(1)
+		}
+	case isStatement(code):
+		part = code
+	case !startsWith("end", "raise", "execute", "get", "set"):
+		var target codeStatement
+		if target, part = code.cut(":=", "="); len(part.tokens) > 0 {
+			r.addQuery(target)
+		}
+	}
+
+	r.addQuery(part)
+	return rest
+}
+
+func isStatement(code codeStatement) bool {
+	return slices.ContainsFunc([]string{"select", "insert", "update", "delete", "merge", "with", "values"}, code.tokens[0].Is)
+}
+
+// declare takes all names of a declaration as variables, because it may have several, as a cursor with arguments does.
+func (r *Routine) declare(declaration codeStatement) {
+	for _, token := range declaration.tokens {
+		if _, isKnown := r.Variables[token.Value]; token.Name() && !isKnown {
+			r.Variables[token.Value] = ""
+		}
+	}
+	if table, attribute := declaration.cut("%"); len(table.tokens) > 1 && len(attribute.tokens) > 0 && attribute.tokens[0].Is("rowtype") {
+		r.Variables[table.tokens[0].Value] = table.skip(1).String()
+	}
+}
+
+// addQuery adds an expression or a statement, without the INTO clause that names its target variables.
+func (r *Routine) addQuery(code codeStatement) {
+	if len(code.tokens) == 0 || code.tokens[0].Is("execute") {
+		return
+	}
+	if !isStatement(code) {
+		r.Queries = append(r.Queries, "SELECT "+code.String())
+		return
+	}
+
+	for i := 1; i < len(code.tokens)-1; i++ {
+		if !code.tokens[i].Is("into") || code.tokens[i-1].Is("insert") || code.tokens[i-1].Is("merge") {
+			continue
+		}
+		end := i + 2
+		if code.tokens[i+1].Is("strict") {
+			end++
+		}
+		for end+1 < len(code.tokens) && (code.tokens[end].Is(",") || code.tokens[end].Is(".")) {
+			end += 2
+		}
+		head := codeStatement{code.text, code.tokens[:i]}
+		r.Queries = append(r.Queries, head.String()+" "+code.skip(min(end, len(code.tokens))).String())
+		return
+	}
+	r.Queries = append(r.Queries, code.String())
+}

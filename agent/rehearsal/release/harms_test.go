@@ -1,0 +1,144 @@
+package release
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"foreshadow/agent/orchestrator/host/inside"
+	"foreshadow/agent/rehearsal"
+)
+
+// Each case has its own table, for which @ stands.
+const harmTableSQL = `CREATE TABLE @ (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, owner int NOT NULL, state text DEFAULT 'new',
+		changed_at timestamptz, twice int GENERATED ALWAYS AS (2 * id) STORED);
+	INSERT INTO @ (owner, state) SELECT i, 's' || i % 3 FROM generate_series(1, 50) i;
+	CREATE INDEX @_owner ON @ (owner);`
+
+// trigger returns the statements that make a trigger of @ run a body.
+func trigger(when, body string) string {
+	return `CREATE FUNCTION @_f() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN ` + body + `; RETURN coalesce(NEW, OLD); END$$;
+		CREATE TRIGGER @_t ` + when + ` ON @ FOR EACH ROW EXECUTE FUNCTION @_f();`
+}
+
+const (
+	withCounters = "CREATE TABLE @_c AS SELECT i AS id, 0 AS n FROM generate_series(1, 50) i;"
+	withFunction = `CREATE FUNCTION @_g(state text) RETURNS int LANGUAGE plpgsql AS $$
+		DECLARE total int := 0; r record; whole @%ROWTYPE;
+		BEGIN
+			FOR r IN SELECT owner FROM @ WHERE id > total LOOP total := total + r.owner; END LOOP;
+			IF state = 'rare' THEN SELECT * INTO STRICT whole FROM @ t WHERE t.changed_at > now(); RETURN whole.id; END IF;
+			RETURN total;
+		END$$;`
+)
+
+// harmCases lists migrations with the checks that must object if no statement is known. One without any is a healthy twin.
+var harmCases = []struct{ setup, migration, want string }{
+	{"", "ALTER TABLE @ ADD note text, ADD n int NOT NULL DEFAULT 0, ADD k int GENERATED ALWAYS AS IDENTITY", ""},
+	{"", "ALTER TABLE @ ADD parent int REFERENCES @, ADD code text UNIQUE CHECK (code <> '')", ""},
+	{"", "ALTER TABLE @ DROP state", "unknown removed-name"},
+	{"", "ALTER TABLE @ DROP state /* foreshadow: allow-loss @.state */", ""},
+	{"", "ALTER TABLE @ RENAME owner TO author", "unknown removed-name"},
+	{"", "DROP TABLE @", "unknown removed-name"},
+	{"", "ALTER TABLE @ RENAME TO @_n", "unknown removed-name"},
+	{"", "ALTER TABLE @ RENAME TO @_n; CREATE VIEW @ AS TABLE @_n", ""},
+	{"", "ALTER TABLE @ ALTER owner TYPE bigint", ""},
+	{"", "ALTER TABLE @ ALTER owner TYPE smallint", "unknown removed-name"},
+	{"", "ALTER TABLE @ ALTER owner TYPE text", "unknown removed-name"},
+	{"CREATE TYPE @_e AS ENUM ('a')", "ALTER TYPE @_e ADD VALUE 'b'", ""},
+	{"CREATE TYPE @_e AS ENUM ('a')", "ALTER TYPE @_e RENAME VALUE 'a' TO 'b'", "unknown removed-name"},
+	{"CREATE VIEW @_v AS SELECT id, state FROM @", "DROP VIEW @_v; CREATE VIEW @_v AS SELECT id FROM @", "unknown removed-name"},
+	{"CREATE VIEW @_v AS SELECT id FROM @", "DROP VIEW @_v; CREATE VIEW @_v AS SELECT id, state FROM @", ""},
+	{"CREATE VIEW @_v AS TABLE @", "DROP VIEW @_v; COMMIT; BEGIN; CREATE VIEW @_v AS TABLE @", "unknown missing-meanwhile"},
+
+	{"", "DROP INDEX @_owner", "unknown dropped-index"},
+	{"", "CREATE INDEX ON @ (owner, state); DROP INDEX @_owner", ""},
+	{"", "CREATE INDEX ON @ (state, owner); DROP INDEX @_owner", "unknown dropped-index"},
+	{"", "ALTER INDEX @_owner RENAME TO @_i; ALTER TABLE @ RENAME CONSTRAINT @_pkey TO @_k", ""},
+
+	{"", "ALTER TABLE @ ADD n int NOT NULL DEFAULT 0; ALTER TABLE @ ALTER n DROP DEFAULT", "unknown new-demand"},
+	{"", "ALTER TABLE @ ALTER state SET NOT NULL", "unknown new-demand"},
+	{"ALTER TABLE @ ADD CHECK (state IS NOT NULL)", "ALTER TABLE @ ALTER state SET NOT NULL", ""},
+	{"", "ALTER TABLE @ ADD CHECK (owner > 5) NOT VALID", "unknown new-demand"},
+	{"ALTER TABLE @ ADD CONSTRAINT @_k CHECK (owner > 0) NOT VALID", "ALTER TABLE @ VALIDATE CONSTRAINT @_k", ""},
+	{"", "CREATE UNIQUE INDEX ON @ (owner)", "unknown new-demand"},
+	{"", "CREATE UNIQUE INDEX ON @ (owner, id)", ""},
+	{"", "ALTER TABLE @ ALTER state DROP DEFAULT", "unknown new-demand"},
+	{"", "ALTER TABLE @ ALTER state SET DEFAULT 'open', ALTER owner DROP NOT NULL", ""},
+	{"", "ALTER TABLE @ ADD n int REFERENCES @; ALTER TABLE @ ALTER n SET DEFAULT 0", "unknown rejected-write"},
+	{"", trigger("BEFORE UPDATE", "IF NEW.owner < 0 THEN RAISE EXCEPTION 'no'; END IF"), "unknown new-demand"},
+	{"", "ALTER TABLE @ ENABLE ROW LEVEL SECURITY", "unknown row-security"},
+	{"ALTER TABLE @ ENABLE ROW LEVEL SECURITY", "CREATE POLICY p ON @ USING (true)", ""},
+	{"GRANT SELECT ON @ TO web", "REVOKE ALL ON @ FROM web", "unknown lost-privilege"},
+	{"", "GRANT SELECT ON @ TO web", ""},
+
+	{"", "DELETE FROM @", "fail lost-data"},
+	{"", "UPDATE @ SET state = 's3' WHERE id < 3 /* foreshadow: expect-rows @.state 2 */", ""},
+	{"", "UPDATE @ SET state = state || 'x' /* foreshadow: expect-rows @.state 2 */", "fail changed-rows"},
+
+	{"", trigger("BEFORE INSERT OR UPDATE", "NEW.changed_at := now(); PERFORM 1 / (current_setting('is_superuser') = 'off')::int"), ""},
+	{trigger("BEFORE UPDATE", "NEW.changed_at := now()"), "ALTER TABLE @ DROP changed_at", "fail broken-trigger, unknown removed-name"},
+	{trigger("BEFORE UPDATE", "IF NEW.id < 0 THEN NEW.changed_at = now(); END IF"),
+		"ALTER TABLE @ DROP changed_at /* foreshadow: allow-loss @.changed_at */", "fail broken-trigger"},
+	{trigger("BEFORE UPDATE", "NEW.missing := 1"), "ALTER TABLE @ ADD n int DEFAULT 0", ""},
+	{withCounters, trigger("AFTER DELETE", "IF OLD.id < 0 THEN UPDATE @_c SET m = 0; END IF"), "fail broken-trigger"},
+	{"", trigger("BEFORE UPDATE", "IF NEW.state <> OLD.state THEN NEW.owner := NEW.state; END IF"), "fail broken-trigger"},
+	{"GRANT ALL ON @ TO web;" + withCounters,
+		trigger("AFTER INSERT", "INSERT INTO @_c VALUES (NEW.id)"), "fail broken-trigger"},
+	{"GRANT ALL ON @ TO web;" + withCounters + "GRANT INSERT ON @_c TO web", trigger("AFTER INSERT", "INSERT INTO @_c VALUES (NEW.id)"), ""},
+	{withCounters, trigger("AFTER INSERT", "UPDATE @_c SET n = n + 1 WHERE id = 1"), "fail shared-row"},
+	{withCounters, trigger("AFTER INSERT", "UPDATE @_c SET n = n + 1 WHERE id = NEW.owner"), ""},
+	{withCounters + trigger("AFTER INSERT", "UPDATE @_c SET n = n + 1 WHERE id = 1"), "ALTER TABLE @ ADD n int DEFAULT 0", ""},
+	{"", trigger("BEFORE UPDATE", "PERFORM count(*) FROM orders WHERE total = NEW.owner"), "unknown slow-trigger"},
+
+	{withFunction, "ALTER TABLE @ ADD note text", ""},
+	{withFunction, "ALTER TABLE @ DROP changed_at /* foreshadow: allow-loss @.changed_at */", "unknown broken-function"},
+	{withFunction + "CREATE POLICY p ON @ USING (@_g('a') > 0)",
+		"ALTER TABLE @ DROP changed_at /* foreshadow: allow-loss @.changed_at */", "fail broken-function"},
+	{"CREATE FUNCTION @_g(n int) RETURNS bigint LANGUAGE sql AS 'SELECT count(*) FROM @ WHERE owner = n'",
+		"ALTER TABLE @ RENAME owner TO author", "unknown broken-function, unknown removed-name"},
+	{"", withFunction, ""},
+	{withFunction, "DROP FUNCTION @_g", "unknown removed-name"},
+}
+
+func TestHarmsAreFoundWithoutAnyStatement(t *testing.T) {
+	t.Parallel()
+	instance := newTestInstance(t)
+	instance.Run("next", "CREATE ROLE web; GRANT web TO foreshadow_approver")
+
+	setup := "SET search_path = public;"
+	script := "BEGIN;"
+	for i, c := range harmCases {
+		names := strings.NewReplacer("@", fmt.Sprintf("t%02d", i))
+		setup += names.Replace(harmTableSQL + c.setup + ";")
+		script += names.Replace(c.migration + ";")
+	}
+	if err := instance.Exec(t.Context(), inside.Approver, "next", setup); err != nil {
+		t.Fatal(err)
+	}
+
+	report, err := Run(t.Context(), newTestRunner(t, instance), Request{Instance: "next", Script: script + "COMMIT",
+		Params: map[string]string{"max_block": "1h"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, c := range harmCases {
+		if got, causes := objectionsTo(report, fmt.Sprintf("t%02d", i)); got != c.want {
+			t.Errorf("t%02d: %s: got %q %q, want %q", i, c.migration, got, causes, c.want)
+		}
+	}
+}
+
+// objectionsTo returns the verdicts and checks of the findings that name a table and prevent a pass.
+func objectionsTo(report *rehearsal.Report, table string) (checks string, causes []string) {
+	var found []string
+	for _, f := range report.Findings {
+		if f.Verdict != rehearsal.Pass && strings.Contains(f.Cause, table) {
+			found = append(found, f.Verdict+" "+f.Check)
+			causes = append(causes, f.Cause)
+		}
+	}
+	slices.Sort(found)
+	return strings.Join(slices.Compact(found), ", "), causes
+}

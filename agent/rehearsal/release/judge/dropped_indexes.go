@@ -1,0 +1,68 @@
+package judge
+
+import (
+	"slices"
+	"strings"
+
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/activity"
+	"foreshadow/sql/quote"
+)
+
+// checkDroppedIndexes asks who uses an index that no other one replaces. A unique one also serves ON CONFLICT.
+func checkDroppedIndexes(j *judgment) findings {
+	var harms []harm
+	after := j.Schema.After()
+	for _, o := range j.Schema.Removed {
+		if o.IndexKey == "" || j.isRelationRemoved(o) || j.followsColumn(o) || slices.ContainsFunc(after, replacing(o)) {
+			continue
+		}
+		if pages, isKnown := j.account.Pages(o.Relation); isKnown && pages > 0 && pages < workMargin && !o.IsUnique {
+			continue // a scan of the whole table is cheap
+		}
+
+		h := harm{what: "drops " + o.Title(), id: "drops or changes " + o.Title(), step: j.stepNaming(o),
+			tables: []string{o.Relation}, index: indexName(o),
+			question: "Does a statement of the application need " + o.Title() + "?", advice: adviceIndex}
+		if o.IsUnique {
+			h.use = activity.Inserts
+		}
+		harms = append(harms, h)
+	}
+	return j.weigh(rehearsal.Unknown, "the application may need an index that the migration drops", harms)
+}
+
+// indexName returns the qualified name of an index or of that of a constraint, and "" for other objects.
+func indexName(o catalog.Object) string {
+	switch {
+	case o.IndexKey == "":
+		return ""
+	case o.Kind == "index":
+		return o.Name
+	}
+	schema := strings.TrimSuffix(o.Relation, quote.IdentIfNeeded(o.RelationName))
+	return schema + strings.TrimPrefix(o.Name, o.Relation+".")
+}
+
+// replacing returns a test for an index that can do all that a dropped one did.
+func replacing(dropped catalog.Object) func(catalog.Object) bool {
+	return func(o catalog.Object) bool {
+		if o.Relation != dropped.Relation {
+			return false
+		}
+		if dropped.IsUnique {
+			return o.IsUnique && o.IndexKey == dropped.IndexKey && o.IndexPredicate == dropped.IndexPredicate
+		}
+		return strings.HasPrefix(o.IndexKey, dropped.IndexKey) && (o.IndexPredicate == "" || o.IndexPredicate == dropped.IndexPredicate)
+	}
+}
+
+// followsColumn reports whether an index has changed only with one of its columns, which then stands for it. Statements
+// on the first columns of an index would miss it even so, unless it is still there under its name.
+func (r *Record) followsColumn(index catalog.Object) bool {
+	_, isReplaced := r.Schema.Replacement(index)
+	return (isReplaced || len(index.IndexColumns) == 1) && slices.ContainsFunc(r.Schema.Removed, func(o catalog.Object) bool {
+		return o.Kind == "column" && o.Relation == index.Relation && slices.Contains(index.IndexColumns, o.Column)
+	})
+}

@@ -1,0 +1,208 @@
+package judge
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/postgres/ledger"
+	"foreshadow/agent/rehearsal/activity"
+	"foreshadow/agent/rehearsal/dismiss"
+	"foreshadow/agent/rehearsal/release/facts"
+)
+
+// harm is something that the migration does, and that hurts whoever uses some tables in some way. Whether a known
+// statement is hurt shows in its calls. A harm stands for all other statements, so only evidence that there are none
+// excuses it.
+type harm struct {
+	what string // continues "the migration"
+	id   string // the text of its identifier; teams have stored these, so they must not change
+	step int
+
+	tables []string // qualified and quoted
+	use    activity.Use
+	index  string // if set, a use of the tables that this index shows is meant
+
+	question string // its answer "no" makes the harm acceptable; empty if advice covers that
+	advice   string // begins with an imperative
+}
+
+// weigh objects to each harm that has no complete evidence, and states the evidence for the others.
+func (j *judgment) weigh(verdict, summary string, harms []harm) (found findings) {
+	harms = slices.DeleteFunc(harms, func(h harm) bool { return len(h.tables) == 1 && j.isToolTable(h.tables[0]) })
+	twins := map[string][]harm{}
+	for _, h := range harms {
+		twins[h.withoutSchema()] = append(twins[h.withoutSchema()], h)
+	}
+
+	for _, h := range harms {
+		e := j.evidenceOn(h)
+		if same := twins[h.withoutSchema()]; !e.IsComplete && len(same) > 1 {
+			if pooled := j.evidenceOnTenants(same); pooled.IsComplete {
+				e = pooled
+			}
+		}
+		if e.IsComplete {
+			found.note(evidence, "the migration %s, but %s", h.what, e.Text)
+			continue
+		}
+
+		id := dismiss.ID(h.id)
+		f := objection(verdict, summary, "the migration "+h.what+", and "+e.Text, j.howToAnswer(h, id)).at(h.step).dismissedBy(id)
+		f.blamesStep = true
+		f.showsDismissal = h.question != ""
+		found.add(f)
+	}
+	return found
+}
+
+// isToolTable reports whether only a migration tool uses a table.
+func (r *Record) isToolTable(relation string) bool {
+	var columns []string
+	for _, o := range r.Schema.Before {
+		if o.Kind == "column" && o.Relation == relation {
+			columns = append(columns, o.Column)
+		}
+	}
+	return ledger.IsToolTable(difference.LastName(relation), columns...)
+}
+
+func (h harm) withoutSchema() string {
+	if len(h.tables) != 1 {
+		return h.id
+	}
+	schema, _, _ := strings.Cut(h.tables[0], ".")
+	return strings.ReplaceAll(h.id, " "+schema+".", " ")
+}
+
+func (j *judgment) evidenceOn(h harm) (e activity.Evidence) {
+	if h.index != "" {
+		if e = j.account.On(activity.Scans, h.index); !e.IsComplete || h.use == 0 {
+			return e
+		}
+	}
+	if len(h.tables) == 0 {
+		return j.account.On(h.use)
+	}
+
+	for _, table := range h.tables {
+		if e = j.account.On(h.use, table); !e.IsComplete {
+			break
+		}
+	}
+	return e
+}
+
+// evidenceOnTenants covers the same harm to tables of one name in several schemas. pg_stat_statements does not record a
+// session's search_path, so the statements that were replayed on one of them speak for all.
+func (j *judgment) evidenceOnTenants(harms []harm) (e activity.Evidence) {
+	var tables, indexes []string
+	for _, h := range harms {
+		tables = append(tables, h.tables...)
+		indexes = append(indexes, h.index)
+	}
+	if harms[0].index != "" {
+		if e = j.account.On(activity.Scans, indexes...); !e.IsComplete || harms[0].use == 0 {
+			return e
+		}
+	}
+	return j.account.On(harms[0].use, tables...)
+}
+
+func (j *judgment) howToAnswer(h harm, id string) string {
+	if h.question == "" {
+		return h.advice
+	}
+	text := fmt.Sprintf("%s If not, add %s to %s or to the parameter dismiss. If so, %s", h.question, id, dismiss.File,
+		strings.ToLower(h.advice[:1])+h.advice[1:])
+	if j.Activity.Now.At.IsZero() {
+		return text + " To let the test decide, run it beside production, or give all statements with only_statements = on."
+	}
+	return text
+}
+
+// replays returns what the calls before the change have shown of each statement of the primary.
+func (j *judgment) replays() map[string]activity.Replay {
+	replays := map[string]activity.Replay{}
+	for i, p := range j.Before {
+		var replay activity.Replay
+		for _, use := range cmp.Or(j.Compared[i], &Comparison{}).Uses {
+			replay.Named = append(replay.Named, use.Relation)
+		}
+		if p.Result().Failed() < int64(len(p.Calls)) {
+			replay.Scans = maps.Clone(p.Scans)
+		}
+
+		for _, l := range p.Locks {
+			switch table := j.relations[l.OID]; {
+			case table.Kind != "table" || table.Partition:
+			case l.Mode == "RowExclusiveLock":
+				replay.Written = append(replay.Written, table.Relation)
+			case l.Mode == "RowShareLock" && !slices.Contains(replay.Named, table.Relation): // the check of a foreign key
+				delete(replay.Scans, table.Relation)
+			}
+		}
+		replays[j.Projection.Fingerprint(i)] = replay
+	}
+	delete(replays, "")
+	return replays
+}
+
+// tablesBehind returns the tables whose counters show the use of an object. A view or a function has none of its own.
+func (j *judgment) tablesBehind(o catalog.Object) (tables []string) {
+	if relation := j.relations[o.OID]; relation.Kind == "table" || relation.Kind == "view" && relation.Drop == "" { // materialized
+		return []string{relation.Relation}
+	}
+
+	names := difference.NamesIn(o.Definition)
+	for _, other := range slices.Backward(j.Schema.Before) { // a view follows those that it uses
+		isNamed := names[other.RelationName] && other.Name == other.Relation
+		switch {
+		case isNamed && other.Kind == "view":
+			maps.Copy(names, difference.NamesIn(other.Definition))
+		case isNamed && other.Kind == "table", other.Kind == "column" && o.Kind == "type" && strings.Contains(other.Definition, " "+o.Name):
+			tables = append(tables, other.Relation)
+		}
+	}
+	return slices.Compact(tables)
+}
+
+// knownWriters returns the statements of the load that write to a table in one of some ways.
+func (j *judgment) knownWriters(relation string, use activity.Use) (writers []judgedStatement) {
+	for _, i := range slices.Sorted(maps.Keys(j.covered.byIndex)) {
+		if s := j.covered.byIndex[i]; s.query.Written[difference.LastName(relation)] && writesOf(s.query)&use != 0 {
+			writers = append(writers, s)
+		}
+	}
+	return writers
+}
+
+// writeCommands lists the ways to write by their commands.
+var writeCommands = map[string]activity.Use{"INSERT": activity.Inserts, "UPDATE": activity.Updates, "DELETE": activity.Deletes}
+
+// writesOf also finds the commands in a WITH clause, and the actions of MERGE and ON CONFLICT.
+func writesOf(q facts.Query) (use activity.Use) {
+	for command, write := range writeCommands {
+		if q.Names[strings.ToLower(command)] {
+			use |= write
+		}
+	}
+	return use
+}
+
+// stepNaming returns the step that has changed an object, or noStep. No later one can have named a removed object.
+func (r *Record) stepNaming(o catalog.Object) int {
+	signature, _, _ := strings.Cut(o.Name, "(")
+	name := cmp.Or(o.Column, difference.LastName(signature))
+	for i, s := range slices.Backward(r.Steps) {
+		addsIt := slices.ContainsFunc(s.Facts.Constraints, func(k facts.Constraint) bool { return k.Table == o.Table && k.Name == name })
+		if addsIt || s.Facts.Names[name] && (o.Column == "" || s.Facts.Names[o.RelationName]) {
+			return i
+		}
+	}
+	return r.soleStep(func(i int) bool { return r.Steps[i].Facts.Names[o.RelationName] })
+}

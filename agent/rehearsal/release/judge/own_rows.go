@@ -1,0 +1,232 @@
+package judge
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/activity"
+	"foreshadow/agent/rehearsal/dismiss"
+	"foreshadow/agent/rehearsal/release/facts"
+	"foreshadow/agent/rehearsal/workload"
+	"foreshadow/sql/sqlerr"
+)
+
+// OwnRows holds the writes to a table with its own rows, which stand for those of an application that is not known.
+type OwnRows struct {
+	workload.OwnTable
+	After  []workload.OwnWrite // empty if the table has no rows, or time has run out
+	Before []workload.OwnWrite // on the unchanged instance; only if Record.NeedsBaseline
+}
+
+// NeedsBaseline reports whether the writes to a table show something that the migration may have caused.
+func (r *Record) NeedsBaseline(table OwnRows) bool {
+	return slices.ContainsFunc(table.After, func(w workload.OwnWrite) bool {
+		return w.SharesLock || slices.ContainsFunc(w.Calls, func(call workload.Outcome) bool {
+			return r.isConclusive(w, call.Err) || table.HasTriggers && (call.TimedOut || exceedsMargin(call))
+		})
+	})
+}
+
+// isConclusive reports whether an error can mean that the same write of the application fails.
+func (r *Record) isConclusive(w workload.OwnWrite, err *pgconn.PgError) bool {
+	isOfTrigger := err != nil && err.Where != ""
+	switch {
+	case err == nil, w.MixesValues && (isRaised(err) || !isOfTrigger):
+		return false
+	case isOfTrigger: // what a trigger has made for the row earlier is still there
+		return err.Code != uniqueViolation
+	case w.Command == "DELETE": // the application may first delete the referencing rows
+		return err.Code != foreignKeyViolation
+	}
+
+	// A constraint that is NOT VALID may reject old rows, and is judged by the recent writes.
+	return !slices.ContainsFunc(r.Constraints, func(c Constraint) bool {
+		hasNewColumn := slices.ContainsFunc(c.Columns, func(column facts.Column) bool { return column.IsNew })
+		return !c.IsValid && !hasNewColumn && c.Name == cmp.Or(err.ConstraintName, err.ColumnName)
+	})
+}
+
+// ownChange is one kind of write to a table, before and after the migration.
+type ownChange struct {
+	table         string
+	before, after workload.OwnWrite
+}
+
+func (r *Record) ownChanges() (changes []ownChange) {
+	for _, table := range r.OwnRows {
+		for _, after := range table.After {
+			i := slices.IndexFunc(table.Before, func(before workload.OwnWrite) bool {
+				return before.Command == after.Command && before.Role == after.Role && before.MixesValues == after.MixesValues
+			})
+			if i >= 0 {
+				changes = append(changes, ownChange{table.Relation, table.Before[i], after})
+			}
+		}
+	}
+	return changes
+}
+
+func (c ownChange) String() string {
+	if c.after.Role != "" {
+		return fmt.Sprintf("%s on %s by role %q", c.after.Command, c.table, c.after.Role)
+	}
+	return c.after.Command + " on " + c.table
+}
+
+func (c ownChange) harm(what, id, advice string) harm {
+	return harm{what: what, id: id, step: noStep, tables: []string{c.table}, use: writeCommands[c.after.Command],
+		question: "Does the application send " + c.String() + "?", advice: advice}
+}
+
+// newOwnError returns the first error of a row that could be written before the migration, or nil.
+func (r *Record) newOwnError(c ownChange) *pgconn.PgError {
+	for i, call := range c.after.Calls[:min(len(c.after.Calls), len(c.before.Calls))] {
+		if c.before.Calls[i].Rows > 0 && r.isConclusive(c.after, call.Err) {
+			return call.Err
+		}
+	}
+	return nil
+}
+
+// isTriggerFault reports whether an error comes from code, and is neither intended nor due to a setting that only the
+// application's sessions have.
+func isTriggerFault(e *pgconn.PgError) bool {
+	lacksSetting := e.Code == sqlerr.UndefinedObject && (e.Routine == "find_option" || e.Routine == "GetConfigOptionByName")
+	return e.Where != "" && !isRaised(e) && !lacksSetting
+}
+
+// isProbed reports whether a table's own rows could be written in all of some ways after the migration. Without a trigger,
+// the outcome of a DELETE depends only on foreign keys, which are judged separately.
+func (r *Record) isProbed(table string, use activity.Use) bool {
+	for _, own := range r.OwnRows {
+		if difference.LastName(own.Relation) != table {
+			continue
+		}
+
+		var written activity.Use
+		if !own.HasTriggers {
+			written = activity.Deletes
+		}
+		for _, w := range own.After {
+			if slices.ContainsFunc(w.Calls, func(call workload.Outcome) bool { return call.Rows > 0 }) {
+				written |= writeCommands[w.Command]
+			}
+		}
+		return written&use == use
+	}
+	return false
+}
+
+// checkOwnWrites judges the writes that a table rejects after the migration, other than through a faulty trigger. A known
+// statement that could not be replayed is taken to fail in the same way.
+func checkOwnWrites(j *judgment) (found findings) {
+	var harms []harm
+	for _, c := range j.ownChanges() {
+		err := j.newOwnError(c)
+		if err == nil || isTriggerFault(err) {
+			continue
+		}
+
+		h := c.harm(fmt.Sprintf("makes %s fail for the table's own rows: %s", c, Refusal(err)), "rejects "+c.after.Command+" on "+c.table, adviceRelax)
+		if err.Code == notNullViolation {
+			h.advice = adviceDefault
+		}
+		writers := slices.DeleteFunc(j.knownWriters(c.table, h.use), func(s judgedStatement) bool { return s.verdict != rehearsal.Unknown })
+		isRequiredColumn := err.Code == notNullViolation && slices.ContainsFunc(j.Schema.Added, func(o catalog.Object) bool {
+			return o.Kind == "not-null constraint" && o.Relation == c.table && o.Column == err.ColumnName && j.Schema.Restricts(o)
+		})
+		isAskedAlready := isRequiredColumn || isRaised(err) && j.stepOfTriggers(c.table) != noStep // by checkDemands
+		switch {
+		case len(writers) > 0 && err.Where == "":
+			found.add(objectToWriter("the migration breaks or slows down the application", h, writers[0]))
+		case !isAskedAlready:
+			harms = append(harms, h)
+		}
+	}
+	return append(found, j.weigh(rehearsal.Unknown, summaryDemand, uniqueHarms(harms))...)
+}
+
+// objectToWriter fails a harm that a known statement suffers, although its replay does not show that.
+func objectToWriter(summary string, h harm, writer judgedStatement) finding {
+	cause := "the migration " + h.what + ", and the application sends " + writer.query.Subject + writer.calls
+	f := objection(rehearsal.Fail, summary, cause, h.advice+writer.dismissal()).at(h.step)
+	f.advice = h.advice
+	f.blamesStep = true
+	return f
+}
+
+// weighForWriters is like weigh for a harm that hurts every write of its kind, and so fails if one is known.
+func (j *judgment) weighForWriters(summary string, harms []harm) (found findings) {
+	var unknown []harm
+	for _, h := range uniqueHarms(harms) {
+		id := dismiss.ID(h.id)
+		if writers := j.knownWriters(h.tables[0], h.use); len(writers) > 0 {
+			f := objectToWriter(summary, h, writers[0]).dismissedBy(id)
+			f.Next = fmt.Sprintf("%s To accept it, add %s to %s or to the parameter dismiss.", h.advice, id, dismiss.File)
+			found.add(f)
+		} else {
+			unknown = append(unknown, h)
+		}
+	}
+	return append(found, j.weigh(rehearsal.Fail, summary, unknown)...)
+}
+
+// uniqueHarms merges the harms that have the same identifier.
+func uniqueHarms(harms []harm) (unique []harm) {
+	for _, h := range harms {
+		if i := slices.IndexFunc(unique, func(known harm) bool { return known.id == h.id }); i >= 0 {
+			unique[i].use |= h.use
+		} else {
+			unique = append(unique, h)
+		}
+	}
+	return unique
+}
+
+// checkSharedRows fails a trigger that makes the writers of unrelated rows wait for each other. They then queue behind the
+// slowest transaction, and deadlock if they write to several such tables.
+func checkSharedRows(j *judgment) findings {
+	var harms []harm
+	for _, c := range j.ownChanges() {
+		if c.after.SharesLock && !c.before.SharesLock {
+			h := c.harm("makes each "+c.String()+" lock something that the writers of unrelated rows need too, such as a counter",
+				"shares a lock among the writers of "+c.table,
+				"Let the trigger insert a row for each change, and add them up later, or defer it to the end of the transaction.")
+			h.step = j.stepOfTriggers(c.table)
+			harms = append(harms, h)
+		}
+	}
+	return j.weighForWriters("the migration makes writers wait for each other", harms)
+}
+
+// checkSlowTriggers asks who writes to a table whose triggers read much more than before.
+func checkSlowTriggers(j *judgment) findings {
+	var harms []harm
+	for _, c := range j.ownChanges() {
+		calls := Comparison{Before: &workload.Probe{Calls: c.before.Calls}, After: &workload.Probe{Calls: c.after.Calls}}
+		hasTimedOut := c.after.Calls[len(c.after.Calls)-1].TimedOut && !c.before.Calls[len(c.before.Calls)-1].TimedOut
+		if calls.worksMore() || hasTimedOut {
+			h := c.harm("makes "+c.String()+" read much more than before", "slows down the writers of "+c.table,
+				"Add an index for the statements of the table's triggers.")
+			h.step = j.stepOfTriggers(c.table)
+			harms = append(harms, h)
+		}
+	}
+	return j.weigh(rehearsal.Unknown, "the migration may slow down writes of the application", uniqueHarms(harms))
+}
+
+// stepOfTriggers returns the step that has added a trigger to a table, or noStep.
+func (r *Record) stepOfTriggers(relation string) int {
+	for _, o := range r.Schema.Added {
+		if o.Kind == "trigger" && o.Relation == relation {
+			return r.stepNaming(o)
+		}
+	}
+	return noStep
+}

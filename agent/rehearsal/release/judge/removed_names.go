@@ -1,0 +1,124 @@
+package judge
+
+import (
+	"slices"
+	"strings"
+
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/activity"
+	"foreshadow/agent/rehearsal/release/facts"
+	"foreshadow/sql/lexer"
+)
+
+// checkRemovedNames asks who uses the tables, views, columns, functions and types that disappear or change their type.
+func checkRemovedNames(j *judgment) findings {
+	var harms []harm
+	for _, o := range j.Schema.Removed {
+		if what := j.describeRemoval(o); what != "" {
+			harms = append(harms, harm{what: what, id: "drops or changes " + o.Title(), step: j.stepNaming(o),
+				tables: j.tablesBehind(o), use: activity.Any,
+				question: "Does the running version of the application need " + o.Title() + " as it is?", advice: adviceLater})
+		}
+	}
+	return j.weigh(rehearsal.Unknown, "the application may use what the migration removes", harms)
+}
+
+// describeRemoval returns how an application could miss a removed object, or "" if it cannot.
+func (j *judgment) describeRemoval(o catalog.Object) string {
+	replacement, isReplaced := j.Schema.Replacement(o)
+	var isMissed bool
+	switch {
+	case o.Partition || j.isAcknowledged(o): // the rows of a partition are compared with those of its table
+	case o.Kind == "column" && isReplaced:
+		if j.changesValueType(o, replacement) {
+			return "changes the type of " + o.Title()
+		}
+	case o.Kind == "view" && isReplaced:
+		return describeMissing(o.ViewColumns, replacement.ViewColumns, "removes columns of "+o.Title())
+	case o.Kind == "type" && isReplaced:
+		return describeMissing(enumLabels(o), enumLabels(replacement), "removes values of "+o.Title())
+	case isReplaced:
+	case o.Kind == "column":
+		isMissed = !j.isRelationRemoved(o)
+	case o.Kind == "table", o.Kind == "view":
+		isMissed = !slices.ContainsFunc(j.Schema.Added, func(added catalog.Object) bool { return added.Name == o.Name && added.Kind != "access to" })
+	case o.Kind == "function":
+		isMissed = !strings.Contains(o.Definition, "\n RETURNS trigger\n") && !j.hasLongerSignature(o)
+	case o.Kind == "sequence":
+		isMissed = strings.HasSuffix(o.Definition, "OWNED BY NONE")
+	case o.Kind == "type":
+		isMissed = true
+	}
+	if !isMissed {
+		return ""
+	}
+
+	isRenamed := slices.ContainsFunc(j.Schema.Added, func(added catalog.Object) bool {
+		return added.Kind == o.Kind && added.OID == o.OID && added.Number == o.Number && o.OID != 0
+	})
+	if isRenamed {
+		return "renames " + o.Title()
+	}
+	return "drops " + o.Title()
+}
+
+func describeMissing(old, now []string, what string) string {
+	if slices.ContainsFunc(old, func(name string) bool { return !slices.Contains(now, name) }) {
+		return what
+	}
+	return ""
+}
+
+func enumLabels(o catalog.Object) (labels []string) {
+	for token := range lexer.Tokens(o.Definition) {
+		if token.Kind == lexer.Literal && strings.HasPrefix(o.Definition, "CREATE TYPE") {
+			labels = append(labels, token.Value)
+		}
+	}
+	return labels
+}
+
+// isAcknowledged reports whether allow-loss names a table or a column that the migration drops.
+func (r *Record) isAcknowledged(o catalog.Object) bool {
+	return slices.ContainsFunc(r.Changed, func(table TableChange) bool {
+		isDropped := table.Dropped || slices.Contains(table.DroppedColumns, o.Column)
+		return table.qualify("") == o.Relation && isDropped && r.allowsLoss(table, o.Column)
+	})
+}
+
+// isRelationRemoved reports whether an object has disappeared with its table or view, which then stands for it.
+func (r *Record) isRelationRemoved(part catalog.Object) bool {
+	return slices.ContainsFunc(r.Schema.Removed, func(o catalog.Object) bool {
+		if o.Name != part.Relation || o.Kind != "table" && o.Kind != "view" {
+			return false
+		}
+		_, isReplaced := r.Schema.Replacement(o)
+		return !isReplaced
+	})
+}
+
+// changesValueType reports whether a column accepts fewer values than before, or has become a string.
+func (r *Record) changesValueType(old, now catalog.Object) bool {
+	if strings.Contains(now.Definition, " COLLATE ") && !strings.Contains(old.Definition, " COLLATE ") {
+		return true
+	}
+	return slices.ContainsFunc(r.Steps, func(s Step) bool {
+		return slices.ContainsFunc(s.Facts.Validations, func(v facts.Validation) bool {
+			return !v.IsConstraint && v.Table == old.RelationName && slices.Contains(v.Columns, old.Column)
+		})
+	})
+}
+
+// hasLongerSignature reports whether a function has only gained parameters with defaults.
+func (r *Record) hasLongerSignature(old catalog.Object) bool {
+	return slices.ContainsFunc(r.Schema.Added, func(o catalog.Object) bool {
+		header, _, _ := strings.Cut(o.Definition, "\n")
+		added := strings.Count(o.Name, ",") - strings.Count(old.Name, ",")
+		if strings.HasSuffix(old.Name, "()") {
+			added++
+		}
+		return o.Kind == "function" && strings.HasPrefix(o.Name, strings.TrimSuffix(old.Name, ")")) &&
+			strings.Count(header, " DEFAULT ") >= added
+	})
+}

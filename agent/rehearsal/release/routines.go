@@ -1,0 +1,174 @@
+package release
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release/facts"
+	"foreshadow/agent/rehearsal/release/judge"
+	"foreshadow/sql/lexer"
+	"foreshadow/sql/sqlerr"
+)
+
+// routine is a row of routines.sql.
+type routine struct {
+	Signature, Name, Body string
+	Arguments             []string
+	SearchPath, Schema    string
+	Trigger, Table        string // empty unless it is a trigger's function
+	TriggerType           int
+}
+
+// checkRoutines finds the functions that the migration has broken. PostgreSQL resolves the names in their statements only
+// when it runs them, so each statement is prepared on the changed copy, and on the instance if that fails.
+func checkRoutines(ctx context.Context, t *measurement) error {
+	all, err := rehearsal.OwnerRows[routine](ctx, t.candidate, sqlFile("routines"))
+	changed := t.Schema.ChangedNames()
+	all = slices.DeleteFunc(all, func(r routine) bool {
+		return !t.isNewRoutine(r) && !difference.NamesIn(r.Body).HasAny(changed...)
+	})
+	if len(all) == 0 {
+		return err
+	}
+
+	after, err := t.candidate.ConnectAs(ctx, t.MigrationRole, t.candidate.Name)
+	if err != nil {
+		return err
+	}
+	defer after.Close(context.WithoutCancel(ctx))
+
+	return t.withInstance(ctx, func(before *pgx.Conn) error {
+		for i, r := range all {
+			t.step("functions", int64(i), int64(len(all)), "functions")
+			refused, err := r.findNewError(ctx, before, after, t.isNewRoutine(r))
+			if err != nil {
+				return err
+			}
+			if refused != nil {
+				t.BrokenRoutines = append(t.BrokenRoutines, judge.BrokenRoutine{Signature: r.Signature, Name: r.Name,
+					Trigger: r.Trigger, Table: r.Table, TriggerType: r.TriggerType, Err: refused})
+			}
+		}
+		return nil
+	})
+}
+
+func (t *measurement) isNewRoutine(r routine) bool {
+	return slices.ContainsFunc(t.Schema.Added, func(o catalog.Object) bool {
+		return o.Kind == "function" && o.Name == r.Signature || o.Kind == "trigger" && o.Relation == r.Table &&
+			difference.LastName(o.Name) == r.Trigger
+	})
+}
+
+// findNewError returns the first error that the migration has caused. Other errors may be due to what only a call has,
+// such as a temporary table or the types of variables. In new code, only a missing column is certain.
+func (r routine) findNewError(ctx context.Context, before, after *pgx.Conn, isNew bool) (*pgconn.PgError, error) {
+	code := r.read()
+	for _, conn := range []*pgx.Conn{before, after} {
+		if _, err := conn.Exec(ctx, routinePathSQL, r.SearchPath, r.Schema); err != nil {
+			return nil, err
+		}
+	}
+
+	for _, query := range code.Queries {
+		now, err := prepareWithoutVariables(ctx, after, query, code.Variables)
+		if err != nil {
+			return nil, err
+		}
+		if now == nil || now.Code == sqlerr.InsufficientPrivilege || now.Code == indeterminateType {
+			continue
+		}
+		if isNew && now.Code == sqlerr.UndefinedColumn {
+			return now, nil
+		}
+
+		old, err := prepareWithoutVariables(ctx, before, query, code.Variables)
+		isMissingName := now.Code == sqlerr.UndefinedColumn || now.Code == sqlerr.UndefinedTable
+		if err != nil || old == nil || !isNew && isMissingName && old.Message != now.Message {
+			return now, err
+		}
+	}
+	return nil, nil
+}
+
+const (
+	indeterminateType = "42P18"
+	// A caller may have the function's own schema in its search path.
+	routinePathSQL = `SELECT pg_catalog.set_config('search_path', coalesce(nullif($1, ''), pg_catalog.concat_ws(', ', nullif(reset_val, ''), $2::text)), false)
+		FROM pg_catalog.pg_settings WHERE name = 'search_path'`
+)
+
+// read adds the variables that a body does not declare. A function that examines its trigger's table or arguments may use
+// a field only for other tables, so the fields of its rows are not checked.
+func (r routine) read() facts.Routine {
+	code := facts.ReadRoutine(r.Body)
+	names := difference.NamesIn(r.Body)
+	for name := range names {
+		if strings.HasPrefix(name, "tg_") {
+			code.Variables[name] = ""
+		}
+	}
+	for _, name := range append([]string{r.Name, "found", "sqlstate", "sqlerrm", "new", "old"}, r.Arguments...) {
+		code.Variables[name] = ""
+	}
+
+	if !names.HasAny("tg_table_name", "tg_relname", "tg_relid", "tg_argv", "undefined_column") {
+		code.Variables["new"] = r.Table
+		code.Variables["old"] = r.Table
+	}
+	return code
+}
+
+// prepareWithoutVariables returns the server's error for a query, after replacing each variable at which it has stopped.
+func prepareWithoutVariables(ctx context.Context, conn *pgx.Conn, query string, variables map[string]string) (*pgconn.PgError, error) {
+	const maxVariables = 500
+	for range maxVariables {
+		_, err := conn.PgConn().Prepare(ctx, "", query, nil)
+		refused, isRefused := errors.AsType[*pgconn.PgError](err)
+		if !isRefused {
+			return nil, err
+		}
+
+		replaced, isVariable := replaceVariable(query, refused, variables)
+		if !isVariable {
+			return refused, nil
+		}
+		query = replaced
+	}
+	return nil, nil
+}
+
+// replaceVariable puts a null value in the place of the variable that an error points to. A row keeps its type.
+func replaceVariable(query string, e *pgconn.PgError, variables map[string]string) (replaced string, isVariable bool) {
+	offset := 0
+	for i := int32(1); i < e.Position && offset < len(query); i++ {
+		_, size := utf8.DecodeRuneInString(query[offset:])
+		offset += size
+	}
+	tokens := lexer.Scan(query[offset:])
+	if e.Code != sqlerr.UndefinedColumn && e.Code != sqlerr.UndefinedTable || e.Position == 0 || len(tokens) == 0 {
+		return "", false
+	}
+
+	table, isVariable := variables[tokens[0].Value]
+	if table != "" {
+		return query[:offset] + "(NULL::" + table + ")" + query[offset+tokens[0].To:], true
+	}
+	last := 0
+	for last+2 < len(tokens) && tokens[last+1].Is(".") {
+		last += 2
+	}
+
+	// A variable can have the name of a table, or of the column that a statement assigns.
+	isTarget := e.Routine != "errorMissingColumn" && e.Routine != "errorMissingRTE"
+	return query[:offset] + "NULL" + query[offset+tokens[last].To:], isVariable && !isTarget
+}

@@ -1,0 +1,252 @@
+package workload
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/sql/quote"
+	"foreshadow/sql/sqlerr"
+)
+
+var (
+	// OwnRowsSetupSQL must be run by a superuser on a disposable copy before WriteOwnRows.
+	//go:embed sql/own_rows_setup.sql
+	OwnRowsSetupSQL string
+	//go:embed sql/own_rows.sql
+	ownRowsSQL string
+)
+
+// The statements get a row's partition and position as $1 and $2, and the values to write as $3.
+const (
+	ownSampleSQL = `(SELECT tableoid::text, ctid::text, ROW(t.*)::text FROM {table} t {ascending} LIMIT 2) UNION ALL
+		(SELECT tableoid::text, ctid::text, ROW(t.*)::text FROM {table} t {descending} LIMIT 2)`
+	ownValuesSQL = `SELECT {columns} FROM unnest(ARRAY[$3::{table}]) AS written`
+	ownInsertSQL = `INSERT INTO {table} ({columns}) OVERRIDING SYSTEM VALUE ` + ownValuesSQL
+	ownUpdateSQL = `UPDATE {table} SET ({columns}) = (` + ownValuesSQL + `) WHERE tableoid = $1 AND ctid = $2`
+	ownDeleteSQL = `DELETE FROM {table} WHERE tableoid = $1 AND ctid = $2`
+)
+
+var ownParameterTypes = []uint32{pgtype.OIDOID, pgtype.TIDOID, pgtype.TextOID}
+
+// OwnTable is a table to be written with its own rows, as an application would that does not know some of its columns.
+type OwnTable struct {
+	Relation    string // qualified and quoted
+	NewColumns  []string
+	HasTriggers bool     // or rules
+	Roles       []string // that write to it, apart from the load's own
+}
+
+// OwnWrite is what one kind of write has done with each of a few rows. All calls are rolled back.
+type OwnWrite struct {
+	Command     string // INSERT, UPDATE or DELETE
+	Role        string // empty for the load's own
+	MixesValues bool   // the UPDATE gives a row the values of another one, which the application may never do
+	Calls       []Outcome
+
+	// SharesLock is set if the writes of distant rows wait for each other, as when a trigger counts them in one row.
+	SharesLock bool
+}
+
+// ownRow holds the parameters for one row.
+type ownRow [][]byte
+
+// ownWriter makes the calls of one OwnWrite.
+type ownWriter struct {
+	OwnWrite
+	table, sql string
+	rows       []ownRow
+}
+
+// WriteOwnRows inserts, updates and deletes rows of a table, and so needs no statement of the application. It returns
+// nothing if the load's role can read no row.
+func WriteOwnRows(ctx context.Context, o Options, table OwnTable) (writes []OwnWrite, err error) {
+	writers, err := planOwnWrites(ctx, o, table)
+	if _, isRefused := errors.AsType[*pgconn.PgError](err); isRefused {
+		return nil, ctx.Err()
+	} else if len(writers) == 0 {
+		return nil, err
+	}
+
+	callers := []caller{{}}
+	for _, role := range table.Roles {
+		access, err := o.Roles.Access(ctx, role)
+		if err != nil {
+			return nil, err
+		}
+		if access == BySetRole || access == ByLogin {
+			callers = append(callers, caller{role, access == ByLogin})
+		}
+	}
+
+	for _, c := range callers {
+		made, err := c.writeOwnRows(ctx, o, writers, table.HasTriggers && c.role == "")
+		if err != nil {
+			return nil, fmt.Errorf("write the rows of %s: %w", table.Relation, err)
+		}
+		writes = append(writes, made...)
+	}
+	return writes, nil
+}
+
+// planOwnWrites chooses the rows with the lowest and the highest keys, which are the oldest and the newest ones.
+func planOwnWrites(ctx context.Context, o Options, table OwnTable) (writers []ownWriter, err error) {
+	conn, err := caller{}.connectForProbe(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	defer closeSession(conn)
+
+	var inserted, assigned, unrestricted, key string
+	err = conn.QueryRow(ctx, ownRowsSQL, table.Relation, append([]string{}, table.NewColumns...)).
+		Scan(&inserted, &assigned, &unrestricted, &key)
+	if err != nil {
+		return nil, err
+	}
+
+	fields := quote.Fields{"table": table.Relation, "ascending": "", "descending": "OFFSET 2"}
+	if key != "" {
+		fields["ascending"] = "ORDER BY t." + key
+		fields["descending"] = "ORDER BY t." + key + " DESC"
+	}
+	sample, err := catalog.Rows[struct{ Partition, Position, Values string }](ctx, conn, quote.Fill(ownSampleSQL, fields))
+	if len(sample) == 0 {
+		return nil, err
+	}
+
+	var rows, mixed []ownRow
+	for i, row := range sample {
+		rows = append(rows, ownRow{[]byte(row.Partition), []byte(row.Position), []byte(row.Values)})
+		mixed = append(mixed, ownRow{rows[i][0], rows[i][1], []byte(sample[(i+len(sample)/2)%len(sample)].Values)})
+	}
+
+	add := func(w OwnWrite, template, columns string, rows []ownRow) {
+		if columns != "" {
+			sql := quote.Fill(template, quote.Fields{"table": table.Relation, "columns": columns})
+			writers = append(writers, ownWriter{w, table.Relation, sql, rows})
+		}
+	}
+	add(OwnWrite{Command: "INSERT"}, ownInsertSQL, inserted, rows)
+	add(OwnWrite{Command: "UPDATE"}, ownUpdateSQL, assigned, rows)
+	if table.HasTriggers {
+		add(OwnWrite{Command: "UPDATE", MixesValues: true}, ownUpdateSQL, unrestricted, mixed)
+		add(OwnWrite{Command: "DELETE"}, ownDeleteSQL, inserted, rows)
+	}
+	return writers, nil
+}
+
+func (c caller) connectForProbe(ctx context.Context, o Options) (*pgx.Conn, error) {
+	conn, err := c.connect(ctx, o, "foreshadow probe")
+	if err != nil {
+		return nil, err
+	}
+	if _, err := conn.Exec(ctx, probeSettingsSQL, ProbeTimeout.String()); err != nil {
+		closeSession(conn)
+		return nil, err
+	}
+	return conn, nil
+}
+
+func (c caller) writeOwnRows(ctx context.Context, o Options, writers []ownWriter, observesLocks bool) (writes []OwnWrite, err error) {
+	conn, err := c.connectForProbe(ctx, o)
+	if _, isRefused := errors.AsType[*pgconn.PgError](err); isRefused { // the role may lack the right to connect
+		return nil, ctx.Err()
+	} else if err != nil {
+		return nil, err
+	}
+	defer closeSession(conn)
+
+	for _, w := range writers {
+		w.Role = c.role
+		for _, row := range w.rows {
+			call, err := w.call(ctx, o, conn, row, "SET CONSTRAINTS ALL IMMEDIATE")
+			if _, rollbackErr := conn.Exec(ctx, "ROLLBACK"); err != nil || rollbackErr != nil {
+				return nil, errors.Join(err, rollbackErr)
+			}
+			if w.Calls = append(w.Calls, call); call.TimedOut {
+				break
+			}
+		}
+
+		if observesLocks && !w.MixesValues && !w.Calls[len(w.Calls)-1].TimedOut {
+			if w.SharesLock, err = w.sharesLock(ctx, o, conn); err != nil {
+				return nil, err
+			}
+		}
+		writes = append(writes, w.OwnWrite)
+	}
+	return writes, nil
+}
+
+// call begins a transaction, and writes one row in it. For an INSERT, it first removes the row without firing triggers or
+// checking foreign keys. If the role cannot do that, the outcome has neither an error nor a row.
+func (w ownWriter) call(ctx context.Context, o Options, conn *pgx.Conn, row ownRow, settings string) (Outcome, error) {
+	if _, err := conn.Exec(ctx, "BEGIN; "+settings); err != nil {
+		return Outcome{}, err
+	}
+	if w.Command == "INSERT" {
+		var removal pgconn.Batch
+		for _, sql := range []string{"SELECT information_schema.foreshadow_fire_triggers(false)",
+			quote.Fill(ownDeleteSQL, quote.Fields{"table": w.table}), "SELECT information_schema.foreshadow_fire_triggers(true)"} {
+			removal.ExecParams(sql, row, ownParameterTypes, nil, nil)
+		}
+		results, err := conn.PgConn().ExecBatch(ctx, &removal).ReadAll()
+		if err != nil || results[1].CommandTag.RowsAffected() != 1 {
+			return Outcome{}, ctx.Err()
+		}
+	}
+
+	var buffers, rows int64
+	if err := conn.QueryRow(ctx, workSQL).Scan(&buffers, &rows); err != nil {
+		return Outcome{}, err
+	}
+	call, err := timeCall(ctx, o.Meter, conn.PgConn(), w.sql, row, ownParameterTypes)
+	if err != nil || call.Err != nil || call.TimedOut {
+		return call, err
+	}
+
+	err = conn.QueryRow(ctx, workSQL).Scan(&call.Buffers, &call.RowsRead)
+	call.Buffers -= buffers
+	call.RowsRead -= rows
+	return call, err
+}
+
+// sharesLock writes one row, and meanwhile a distant one in another session. Two rows may be related by chance, so each
+// pair must wait. Deferred triggers do not run, because they hold their locks only while a transaction commits.
+func (w ownWriter) sharesLock(ctx context.Context, o Options, first *pgx.Conn) (bool, error) {
+	pairs := 0
+	for i, row := range w.rows[:len(w.rows)/2] {
+		distant := w.rows[i+len(w.rows)/2]
+		if string(row[2]) == string(distant[2]) { // the table has a single row
+			continue
+		}
+		if waits, err := w.waitsFor(ctx, o, first, row, distant); !waits || err != nil {
+			return false, err
+		}
+		pairs++
+	}
+	return pairs > 0, nil
+}
+
+func (w ownWriter) waitsFor(ctx context.Context, o Options, first *pgx.Conn, held, wanted ownRow) (bool, error) {
+	second, err := caller{}.connectForProbe(ctx, o)
+	if err != nil {
+		return false, err
+	}
+	defer closeSession(second)
+
+	_, err = w.call(ctx, o, first, held, "")
+	var call Outcome
+	if err == nil {
+		call, err = w.call(ctx, o, second, wanted, "SET LOCAL lock_timeout = '50ms'")
+	}
+	_, firstErr := first.Exec(ctx, "ROLLBACK")
+	_, secondErr := second.Exec(ctx, "ROLLBACK")
+	return call.Err != nil && call.Err.Code == sqlerr.LockNotAvailable, errors.Join(err, firstErr, secondErr)
+}
