@@ -27,6 +27,7 @@ func TestUpgradeKeepsHistoryInstanceAndReports(t *testing.T) {
 	for sql, want := range map[string]string{
 		"SELECT string_agg(verdict, ' ') FROM foreshadow.rehearsals":                          "pass pass",
 		"SELECT string_agg(DISTINCT rehearsal::text, ' ') FROM foreshadow.rehearsal_timeline": "2",
+		"SELECT string_agg(DISTINCT rehearsal::text, ' ') FROM foreshadow.rehearsal_findings": "2",
 		"SELECT count(*) FROM foreshadow.capture_gaps":                                        "0",
 	} {
 		if got := d.value(t, "alice", "shop", sql); got != want {

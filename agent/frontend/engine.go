@@ -347,6 +347,7 @@ func redactReport(login engine.Login, p rehearsal.Report) rehearsal.Report {
 	if login.Account != "" || p.Tester != (rehearsal.Tester{}) && p.Tester == (rehearsal.Tester{Login: login.Name, Role: login.Role}) {
 		return p
 	}
+	p.Findings = nil
 	p.Queries = nil
 	p.Reason, p.Steps = "", slices.Clone(p.Steps)
 	for i := range p.Steps {
@@ -376,6 +377,14 @@ func rehearsalLine(p rehearsal.Report) [][]any {
 	return [][]any{{p.ID, p.Kind, p.Instance, p.Source, timeOrNull(p.Horizon), p.StartedAt, p.EndedAt, p.Verdict,
 		nullIfZero(p.Reason), nullIfZero(max(p.Headroom, 0)), timeOrNull(p.P10), timeOrNull(p.P50), timeOrNull(p.P90), peak, growth, lag,
 		covered, matched, unplanned}}
+}
+
+func rehearsalFindings(p rehearsal.Report) (rows [][]any) {
+	for i, f := range p.Findings {
+		rows = append(rows, []any{p.ID, int64(i + 1), nullIfZero(f.Check), f.Verdict, nullIfZero(int64(f.Step)), f.Summary,
+			nullIfZero(f.Cause), nullIfZero(f.Next), nullIfZero(f.Dismissal)})
+	}
+	return rows
 }
 
 func rehearsalStatements(p rehearsal.Report) (rows [][]any) {

@@ -96,6 +96,7 @@ func (v Views) of(d *database.Database) map[string]engine.View {
 		"metrics":              v.metricRows,
 		"settings":             lines(v.o.Settings.Shown, func(s [2]string) []any { return []any{s[0], s[1], "agent"} }),
 		"rehearsals":           v.reports(d, rehearsalLine),
+		"rehearsal_findings":   v.reports(d, rehearsalFindings),
 		"rehearsal_queries":    v.reports(d, rehearsalQueries),
 		"rehearsal_statements": v.reports(d, rehearsalStatements),
 		"rehearsal_steps":      v.reports(d, rehearsalSteps),

@@ -58,14 +58,29 @@ func TestOnlyMembersSeeRowValuesInRehearsals(t *testing.T) {
 	t.Parallel()
 	p := rehearsal.Report{Reason: "secret 1", Steps: []rehearsal.Step{{Text: "secret 2", Detail: "secret 3"}}}
 	p.Timeline = &rehearsal.Timeline{Events: []rehearsal.Event{{Step: 1, Mode: "SHARE", Relation: "secret 4"}}}
-	for account, want := range map[string]int{"": 0, "data_owner": 4} {
+	p.Findings = []rehearsal.Finding{{Summary: "secret 5", Cause: "secret 6", Next: "secret 7", Dismissal: "secret 8"}}
+	for account, want := range map[string]int{"": 0, "data_owner": 8} {
 		shown := redactReport(engine.Login{Account: account}, p)
-		all := fmt.Sprint(rehearsalLine(shown), rehearsalSteps(shown), rehearsalTimeline(shown))
+		all := fmt.Sprint(rehearsalLine(shown), rehearsalSteps(shown), rehearsalTimeline(shown), rehearsalFindings(shown))
 		if got := strings.Count(all, "secret"); got != want {
 			t.Errorf("account %q sees %d texts, want %d", account, got, want)
 		}
 	}
 	if p.Steps[0].Text == "" || p.Timeline.Events[0].Relation == "" {
 		t.Error("the report itself was changed")
+	}
+}
+
+func TestTesterSeesOnlyTheFindingsOfItsOwnTests(t *testing.T) {
+	t.Parallel()
+	p := rehearsal.Report{Tester: rehearsal.Tester{Login: "ci", Role: "owner"}, Findings: []rehearsal.Finding{{}}}
+	for _, c := range []struct {
+		login, role string
+		want        int
+	}{{"ci", "owner", 1}, {"ci", "reader", 0}, {"analyst", "owner", 0}} {
+		shown := redactReport(engine.Login{Name: c.login, Role: c.role}, p)
+		if got := len(rehearsalFindings(shown)); got != c.want {
+			t.Errorf("%s with role %s sees %d findings, want %d", c.login, c.role, got, c.want)
+		}
 	}
 }

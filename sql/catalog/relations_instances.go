@@ -181,6 +181,22 @@ var instanceRelations = []Relation{
 		},
 	},
 	{
+		Name: "rehearsal_findings",
+		Comment: "The results of the checks of each release, settings or upgrade test, visible to account members and " +
+			"the login that ran the test",
+		Columns: []Column{
+			bigint("rehearsal"),
+			integer("finding").comment("The first one is the source of the test's verdict and reason"),
+			text("check_name").comment("NULL for the finding that sums up a pass"),
+			text("verdict").comment("pass for evidence, a warning, or a check that could not be made"),
+			integer("step").comment("The step at fault, as in rehearsal_steps; NULL if none is known"),
+			text("summary"),
+			text("cause"),
+			text("next_action"),
+			text("dismissal").comment("The identifier that accepts the finding"),
+		},
+	},
+	{
 		Name:    "rehearsal_queries",
 		Comment: "The new statements of each release test, visible to account members and the login that ran the test",
 		Columns: []Column{
