@@ -118,7 +118,7 @@ var systems = []system{
 	}},
 	{"process", `cluster config database governance interfaces mirror models orchestrator orchestrator-inputs postgres
 		contents hosts prediction rehearsal shadow sql successor`, []string{
-		`agent agent/cli/help agent/cli/migrator agent/cli/sidecar agent/cli/terminal`,
+		`agent agent/cli/help agent/cli/sidecar agent/cli/terminal`, `agent/cli/migrator`,
 		`agent/cli/recorder`, `agent/cli/client`, `agent/cli/server`, `agent/cli`, `agent/cmd/foreshadow`,
 	}},
 }

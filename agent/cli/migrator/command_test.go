@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"foreshadow/agent/cli/terminal"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
 )
@@ -106,6 +107,19 @@ func TestCheckRefusesWithoutPrintingPasswords(t *testing.T) {
 		err := command.Check(t.Context())
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q: got %v, want %q without the password", command.Args, err, want)
+		}
+	}
+}
+
+func TestUnfinishedLineOfACommandIsEnded(t *testing.T) {
+	t.Parallel()
+	for script, want := range map[string]string{"printf done": "done\n", `printf '50%%\r' >&2`: "50%\r\n",
+		"echo done": "done\n", "true": ""} {
+		var out strings.Builder
+		streams := terminal.Streams{Err: &out}.WithEscapedErr()
+		command := Command{Args: []string{"sh", "-c", script}, Output: streams.Err}
+		if _, err := command.RunUnchanged(t.Context()); err != nil || out.String() != want {
+			t.Errorf("%s: got %q and error %v, want %q", script, &out, err, want)
 		}
 	}
 }

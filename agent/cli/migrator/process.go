@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"foreshadow/agent/cli/terminal"
 )
 
 // signalStatus is what a shell adds to the number of the signal that ended a command.
@@ -66,6 +68,7 @@ func (c Command) runToExit(cmd *exec.Cmd) (int, error) {
 
 // waitForExit returns a process's exit status as a shell would, and kills the processes that it leaves.
 func (c Command) waitForExit(cmd *exec.Cmd) (int, error) {
+	defer terminal.EndLine(c.Output)
 	killDescendants := trackDescendants(cmd.Process)
 	defer killDescendants()
 

@@ -67,6 +67,12 @@ func (e *commandEscaper) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
+func (e *commandEscaper) isWithinLine() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.previous != 0 && e.previous != '\n'
+}
+
 func (e *commandEscaper) advance(c byte) {
 	e.previous = c
 	if c == '\n' || c == '\r' {

@@ -39,6 +39,18 @@ func Width(stream any) int {
 	return max(0, width)
 }
 
+// EndLine begins a new line if another process has left one unfinished. The stream must be a terminal, or pass through
+// EscapeCommands.
+func EndLine(stream io.Writer) {
+	if escaper, ok := stream.(*commandEscaper); ok && escaper.isWithinLine() {
+		fmt.Fprintln(stream)
+	}
+	// A process writes to a terminal directly. A whole row of spaces wraps only if the cursor was not in the first column.
+	if width := Width(stream); width > 0 {
+		fmt.Fprint(stream, strings.Repeat(" ", width), "\r")
+	}
+}
+
 // AreMerged reports whether standard output and standard error lead to the same file or pipe, as after 2>&1.
 func (t Streams) AreMerged() bool {
 	if escaper, ok := t.Err.(*commandEscaper); ok {
