@@ -169,7 +169,8 @@ func TestPagesShowTheirContentsInOrder(t *testing.T) {
 	expect("series", "Query ID -18", "25 %", "<code>&#34;a&#39;&amp;&lt;script", "75 %", "6 ms")
 	expect("requests/17", "What is being approved", "rows: about 12", "APPROVE REQUEST 17", "<details><summary>Full plan")
 	expect("instances", `href="/db/shop/tests/1"`)
-	expect("tests/1", "it blocks", "Cause", "max_block 1 s", "holds SHARE on", "Failed calls: 1 of 9", "Index Scan", "took 1.5 s")
+	expect("tests/1", "it blocks", "<code>long-lock</code>", "Cause", "Next", "max_block 1 s", "holds SHARE on",
+		"Failed calls: 1 of 9", "Index Scan", "took 1.5 s")
 	expect("instances/x", "matches the projection", "Latest test", "<dl>", "<details><summary>Checks (31)")
 	f.answers["verdict"][1][2] = "2"
 	expect("instances/x", "differs from the projection", "2 of 5")

@@ -36,13 +36,15 @@ func testPage(v *view) (any, error) {
 	r := &testreport.Report{Rehearsal: id, Instance: test["instance"], Kind: test["kind"], Verdict: test["verdict"],
 		Reason: test["reason"]}
 	steps, statements, timeline := v.Read("test_steps", id), v.Read("test_statements", id), v.Read("test_timeline", id)
-	err := errors.Join(decode(steps, &r.Steps), decode(statements, &r.Statements), decode(timeline, &r.Timeline))
+	findings := v.Read("test_findings", id)
+	err := errors.Join(decode(findings, &r.Findings), decode(steps, &r.Steps), decode(statements, &r.Statements),
+		decode(timeline, &r.Timeline))
 	if err != nil {
 		return nil, err
 	}
 
 	report, err := r.HTML()
-	sql := strings.Join([]string{found.SQL, steps.SQL, statements.SQL, timeline.SQL}, "\n\n")
+	sql := strings.Join([]string{found.SQL, findings.SQL, steps.SQL, statements.SQL, timeline.SQL}, "\n\n")
 	return testData{Database: v.Database, ID: id, Report: report, SQL: sql}, err
 }
 

@@ -99,6 +99,8 @@ const (
   FROM foreshadow.rehearsal_statements WHERE rehearsal = $1`
 	timelineSQL = `SELECT event, start_ms, end_ms, step, relation, mode, calls, errors, p50_ms, max_ms, max_block_ms
   FROM foreshadow.rehearsal_timeline WHERE rehearsal = $1 ORDER BY start_ms`
+	findingsSQL = `SELECT check_name, verdict, step, summary, cause, next_action, dismissal
+  FROM foreshadow.rehearsal_findings WHERE rehearsal = $1 ORDER BY finding`
 )
 
 func (c testCommand) Run(ctx context.Context, t terminal.Streams) error {
@@ -244,9 +246,13 @@ func readReport(ctx context.Context, conn *pgx.Conn, r *testreport.Report) error
 		return err
 	}
 
+	// Older agents lack the following views, so they are read in the order in which they were introduced.
 	err := readRows(ctx, conn, &r.Queries, queriesSQL, r.Rehearsal)
 	if err == nil {
 		err = readRows(ctx, conn, &r.Timeline, timelineSQL, r.Rehearsal)
+	}
+	if err == nil {
+		err = readRows(ctx, conn, &r.Findings, findingsSQL, r.Rehearsal)
 	}
 	if isOlderAgent := sqlerr.Code(terminal.ServerError(err)) == sqlerr.UndefinedTable; isOlderAgent {
 		return nil

@@ -76,10 +76,7 @@ func (c testCommand) testFix(ctx context.Context, t terminal.Streams, conn *pgx.
 	if err != nil {
 		return nil, err
 	}
-	if r.Verdict == testreport.Pass {
-		r.Verdict = verdict
-	}
-	r.Reason = reason + "; " + r.Reason
+	r.AddResult(verdict, reason)
 	r.Steps = append(r.Steps, testreport.Step{Phase: "finding", Verdict: &verdict, Detail: &reason})
 	return r, nil
 }

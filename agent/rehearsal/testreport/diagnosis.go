@@ -12,35 +12,8 @@ import (
 	"foreshadow/sql/lexer"
 )
 
-// The agent joins the parts of a reason with these words.
-const (
-	causeLabel = "Cause: "
-	nextLabel  = " Next: "
-
-	seeSaferStatements = "Use the safer statements in the report."
-)
-
-// splitReason fills in the parts of the reason. The reason of an error that prevented the test has no parts.
-func (r *Report) splitReason() {
-	r.Summary = r.Reason
-	if r.Kind == "" {
-		return
-	}
-
-	summary, rest, _ := strings.Cut(r.Reason, ". ")
-	r.Summary = strings.TrimSuffix(summary, ".")
-	rest = " " + rest
-	if i := strings.LastIndex(rest, nextLabel); i >= 0 && r.Verdict != Pass {
-		r.Next = rest[i+len(nextLabel):]
-		rest = rest[:i]
-	}
-
-	if cause, isCause := strings.CutPrefix(strings.TrimSpace(rest), causeLabel); isCause {
-		r.Cause = cause
-	} else {
-		r.Caveats = strings.TrimSpace(rest)
-	}
-}
+// seeSaferStatements is the next action of a finding whose advice has a script. The advice takes its place.
+const seeSaferStatements = "Use the safer statements in the report."
 
 // diagnosis is what a reader needs first: the statement at fault, the evidence, and the fix.
 type diagnosis struct {
@@ -52,20 +25,15 @@ type diagnosis struct {
 
 // Diagnosis explains the verdict.
 func (r *Report) Diagnosis() diagnosis {
-	d := diagnosis{Step: r.citedStep(), Next: r.Next}
+	d := diagnosis{Step: r.stepAtFault(), Next: r.Next}
 	switch {
-	case d.Step != nil && d.Step.Phase == phaseQuery:
+	case d.Step != nil && !d.Step.isOfChange(): // a new statement, whose detail also has the figures and the fix
 		d.Evidence = d.Step.Lines()
 	case d.Step != nil:
-		rest := strings.TrimPrefix(r.Cause, d.Step.Name())
-		if message, isError := strings.CutPrefix(rest, ": "); isError {
-			d.Evidence = []string{message}
-		} else {
-			d.Evidence = []string{"it" + rest}
-		}
+		d.Evidence = []string{withoutSubject(r.Cause, d.Step.Name())}
 	case r.Cause != "":
 		d.Evidence = []string{r.Cause}
-		d.Step = cmp.Or(r.blamedStep(), r.onlyChange())
+		d.Step = r.onlyChange()
 	}
 
 	for _, advice := range r.Advice() {
@@ -79,36 +47,15 @@ func (r *Report) Diagnosis() diagnosis {
 	return d
 }
 
-// citedStep returns the step of the change, or the new statement, with which the cause begins. A step can be at fault
-// although it has no verdict, as when captured rows violate its constraint; it must then be the only one that matches.
-func (r *Report) citedStep() *Step {
-	var matches []*Step
-	for i, s := range r.Steps {
-		isCited := strings.HasPrefix(r.Cause, s.Name()+" ") || strings.HasPrefix(r.Cause, s.Name()+": ")
-		if !isCited || s.Statement == nil {
-			continue
-		}
-		if s.Verdict != nil && s.Phase != phaseStatement {
-			return &r.Steps[i]
-		}
-		matches = append(matches, &r.Steps[i])
+// withoutSubject shortens a cause that begins with the statement that is printed above it.
+func withoutSubject(cause, statement string) string {
+	if message, isError := strings.CutPrefix(cause, statement+": "); isError {
+		return message
 	}
-
-	if len(matches) == 1 && matches[0].isOfChange() {
-		return matches[0]
+	if predicate, isSentence := strings.CutPrefix(cause, statement+" "); isSentence {
+		return "it " + predicate
 	}
-	return nil
-}
-
-// blamedStep returns the step to which the agent attributes a failure whose cause does not name it.
-func (r *Report) blamedStep() *Step {
-	for i, s := range r.Steps {
-		hasSummary := r.Summary != "" && strings.Contains(value(s.Detail), r.Summary)
-		if hasSummary && s.isOfChange() && s.Statement != nil && s.Verdict != nil {
-			return &r.Steps[i]
-		}
-	}
-	return nil
+	return cause
 }
 
 // onlyChange returns the step that has failed the test or affected a statement of the application, if no other can have
@@ -117,8 +64,7 @@ func (r *Report) onlyChange() *Step {
 	isChange := func(s Step) bool {
 		return s.isOfChange() && s.Statement != nil && lexer.TransactionControl(*s.Statement) == lexer.NoControl && !s.isSetting()
 	}
-	isCited := func(s Step) bool { return s.Phase == phaseStatement && strings.HasPrefix(r.Cause, s.Name()) }
-	isDueToChange := r.Verdict == Fail && r.Kind == kindRelease || slices.ContainsFunc(r.Steps, isCited)
+	isDueToChange := r.Verdict == Fail && r.Kind == kindRelease || r.isAboutLoadStatement()
 
 	i := slices.IndexFunc(r.Steps, isChange)
 	if i < 0 || slices.ContainsFunc(r.Steps[i+1:], isChange) || !isDueToChange {
@@ -132,7 +78,7 @@ func (r *Report) isExplained(s Step) bool {
 	if s.Verdict == nil {
 		return false
 	}
-	if atFault := cmp.Or(r.citedStep(), r.blamedStep()); atFault != nil && *atFault == s {
+	if atFault := r.stepAtFault(); atFault != nil && *atFault == s {
 		return true
 	}
 	isAboutCause := s.Statement == nil || strings.HasPrefix(r.Cause, s.Name())
@@ -141,7 +87,7 @@ func (r *Report) isExplained(s Step) bool {
 
 // locateSteps sets the file and the line of the steps that a report can point to.
 func (r *Report) locateSteps(plan *migrations.Plan) {
-	r.splitReason()
+	r.explain()
 	atFault := r.Diagnosis().Step
 	earlier := map[string]int{}
 	for i := range r.Steps {
@@ -234,7 +180,7 @@ func (r *Report) Annotations() (commands []string) {
 		add(r.Verdict, r.errorAt, r.Verdict, r.Reason)
 	} else {
 		message := strings.TrimSpace(strings.Join(append(d.Evidence, d.Next), "\n"))
-		add(r.Verdict, value(d.Step), r.Verdict+": "+r.Summary, cmp.Or(message, r.Reason))
+		add(r.Verdict, value(d.Step), r.VerdictLine(), cmp.Or(message, r.Reason))
 	}
 	for _, s := range r.Steps {
 		if s.File != "" && !r.isExplained(s) {

@@ -15,7 +15,7 @@ import (
 // Print writes the report in the format text, json, markdown, junit or annotations. Text is wrapped at width, unless that
 // is 0.
 func (r *Report) Print(out io.Writer, format string, width int) error {
-	r.splitReason()
+	r.explain()
 	r.width = width
 	if format == "json" {
 		e := json.NewEncoder(out)

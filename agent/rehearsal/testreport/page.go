@@ -47,7 +47,7 @@ type page struct {
 	Plans      []planChange
 	PlansNotes []string
 
-	Findings  []Step // on statements, other than that of the diagnosis
+	Others    []Step // the statements with a finding or a note, other than that of the diagnosis
 	Remarks   []string
 	Slowest   []Statement
 	ShowSteps bool // unfolded, because they are the main result
@@ -79,7 +79,7 @@ var subjects = map[string]string{kindRelease: "Release test", "upgrade": "Upgrad
 	kindLoad: "Load test", "drill": "Drill"}
 
 func (r *Report) page() page {
-	r.splitReason()
+	r.explain()
 	p := page{Report: r, Chart: r.chart(), Slowest: r.slowestStatements()}
 	p.Title = cmp.Or(subjects[r.Kind], "Test")
 	if r.Rehearsal > 0 {
@@ -99,7 +99,7 @@ func (r *Report) page() page {
 	}
 
 	p.Plans, p.PlansNotes = r.planChanges()
-	p.Findings = slices.Concat(r.MainFindings(), r.NewStatements())
+	p.Others = slices.Concat(r.MainFindings(), r.NewStatements())
 	for _, s := range r.Details() {
 		if s.Detail != nil {
 			p.Remarks = append(p.Remarks, *s.Detail)
@@ -120,7 +120,9 @@ func (r *Report) headline() (headline, note string) {
 	if rest != "" {
 		rest += ". "
 	}
-	rest += r.Caveats
+	if len(r.Notes()) == 0 {
+		rest += r.Caveats
+	}
 	for _, clause := range r.MainAssumptions() {
 		rest += " Assumed: " + clause + "."
 	}

@@ -74,15 +74,15 @@ func (r *Report) Line(prefix, text string) string {
 // Advice returns the safer way to write the migration, if there is one.
 func (r *Report) Advice() []Step { return r.stepsOf(phaseAdvice) }
 
-// Findings returns the application's statements that failed or were not judged, except the one in the diagnosis.
-func (r *Report) Findings() []Step {
+// LoadFindings returns the application's statements that failed or were not judged, except the one in the diagnosis.
+func (r *Report) LoadFindings() []Step {
 	return slices.DeleteFunc(r.stepsOf(phaseStatement), r.isExplained)
 }
 
-// MainFindings returns the Findings that a reader needs: every failure, and a few of those that were not judged.
+// MainFindings returns the LoadFindings that a reader needs: every failure, and a few of those that were not judged.
 func (r *Report) MainFindings() (main []Step) {
 	var unjudged int
-	for _, s := range r.Findings() {
+	for _, s := range r.LoadFindings() {
 		if value(s.Verdict) == Unknown && r.Verdict != Unknown {
 			unjudged++
 			if unjudged > maxUnjudged {
@@ -95,7 +95,7 @@ func (r *Report) MainFindings() (main []Step) {
 }
 
 // OmitsFindings reports whether MainFindings leaves out some.
-func (r *Report) OmitsFindings() bool { return len(r.MainFindings()) < len(r.Findings()) }
+func (r *Report) OmitsFindings() bool { return len(r.MainFindings()) < len(r.LoadFindings()) }
 
 // Details returns the remarks that do not affect the verdict.
 func (r *Report) Details() []Step { return r.stepsOf(phaseDetail) }

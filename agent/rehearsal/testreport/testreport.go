@@ -15,6 +15,7 @@ const (
 
 	phaseAdvice    = "advice"
 	phaseDetail    = "detail"
+	phaseFullSize  = "full size"
 	phaseMigration = "migration"
 	phaseQuery     = "query"
 	PhaseRepeat    = "repeat"
@@ -23,6 +24,8 @@ const (
 	phaseBefore     = "before"
 	phaseAfter      = "after"
 	notePlanChanged = "plan changed"
+
+	checkUnjudged = "unjudged-statement"
 
 	eventLoad      = "load"
 	eventStatement = "statement"
@@ -46,6 +49,7 @@ type Report struct {
 
 	errorAt Step // the file and line of a syntax error that prevented the test
 
+	Findings   []Finding   `json:"findings,omitempty"` // the first one decides; older agents have none
 	Steps      []Step      `json:"steps"`
 	Statements []Statement `json:"statements"`
 	Queries    []Query     `json:"queries,omitempty"`
@@ -58,6 +62,17 @@ type Report struct {
 	Assumptions []string             `json:"assumptions,omitempty"` // clauses that must hold for the verdict to apply
 
 	width int // of the terminal; 0 if lines are not wrapped
+}
+
+// Finding is a row of foreshadow.rehearsal_findings.
+type Finding struct {
+	Check     *string `json:"check" db:"check_name"`
+	Verdict   string  `json:"verdict"`
+	Step      *int64  `json:"step"` // the position in Report.Steps, from 1
+	Summary   string  `json:"summary"`
+	Cause     *string `json:"cause"`
+	Next      *string `json:"next" db:"next_action"`
+	Dismissal *string `json:"dismissal"`
 }
 
 // Step is a row of foreshadow.rehearsal_steps.

@@ -1,6 +1,7 @@
 package testreport
 
 import (
+	"slices"
 	"testing"
 
 	"foreshadow/agent/rehearsal"
@@ -17,6 +18,7 @@ func TestValuesEqualThoseOfTheAgent(t *testing.T) {
 		{phaseQuery, judge.PhaseQuery},
 		{PhaseRepeat, rehearsal.PhaseRepeat},
 		{phaseDetail, rehearsal.PhaseDetail},
+		{phaseFullSize, judge.PhaseFullSize},
 		{phaseAdvice, judge.PhaseAdvice},
 		{phaseStatement, judge.PhaseStatement},
 		{kindLoad, rehearsal.Load},
@@ -31,5 +33,8 @@ func TestValuesEqualThoseOfTheAgent(t *testing.T) {
 		if c.got != c.want {
 			t.Errorf("value = %q, want %q", c.got, c.want)
 		}
+	}
+	if names := judge.CheckNames(); !slices.Contains(names, checkUnjudged) {
+		t.Errorf("checks = %q, want %q among them", names, checkUnjudged)
 	}
 }
