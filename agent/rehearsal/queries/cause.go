@@ -13,9 +13,9 @@ import (
 const selectiveRatio = 10
 
 // describeCause continues a sentence about an excessive call.
-func (r *run) describeCause(f *Finding, c *cost) string {
-	t := c.largeTables()[0]
-	scans := r.proposer.ConditionsOn(c.plan, t.OID, f.terms)
+func (r *run) describeCause(terms statement.TermReader, c *Cost) string {
+	t := c.LargeTables()[0]
+	scans := r.proposer.ConditionsOn(c.Plan, t.OID, terms)
 	if keys := c.unindexedKeysOf(t); len(scans) == 0 && len(keys) > 0 {
 		return fmt.Sprintf("scans %s for each changed row, because foreign key %s has no index", t.Name, keys[0].Name)
 	}
@@ -24,42 +24,40 @@ func (r *run) describeCause(f *Finding, c *cost) string {
 	}
 
 	scan := scans[max(0, slices.IndexFunc(scans, func(s advise.Conditions) bool { return s.Scan.Type == "Seq Scan" }))]
-	filtered, _ := f.terms.Terms(statement.Plan{Filter: scan.Scan.Filter})
+	filtered, _ := terms.Terms(statement.Plan{Filter: scan.Scan.Filter})
 	isWhole := scan.Scan.IndexCond+scan.Scan.RecheckCond == ""
 	isSelective := scan.Scan.Rows <= float64(t.Rows/selectiveRatio)
-	isAggregated := c.hasNode(func(n statement.Plan) bool { return n.Type == "Aggregate" })
+	isAggregated := c.HasNode(func(n statement.Plan) bool { return n.Type == "Aggregate" })
+	isMostlySkipped := func(n statement.Plan) bool {
+		return n.Relationship == "Outer" && n.Rows > float64(c.Limit.ExcessRows*max(c.Rows, 1))
+	}
 	switch {
 	case isWhole && isSelective && len(scan.Filters) > 0:
 		return fmt.Sprintf("scans %s, because no index serves its condition on %s", t.Name, listKeys(scan.Filters))
 	case isWhole && isSelective && scan.Scan.Filter != "":
 		return fmt.Sprintf("scans %s, because no index serves its condition", t.Name)
-	case c.plan.Type == "Limit" && slices.ContainsFunc(c.plan.Plans, c.isMostlySkipped):
+	case c.Plan.Type == "Limit" && slices.ContainsFunc(c.Plan.Plans, isMostlySkipped):
 		return "reads all rows of " + t.Name + " that its OFFSET skips"
-	case isWhole && c.hasNode(func(n statement.Plan) bool { return strings.Contains(n.JoinFilter, ") OR (") }):
+	case isWhole && c.HasNode(func(n statement.Plan) bool { return strings.Contains(n.JoinFilter, ") OR (") }):
 		return "scans " + t.Name + ", because an OR combines conditions on several tables"
 	case isWhole && len(scan.Joins) > 0:
 		return fmt.Sprintf("scans %s to join it on %s", t.Name, listKeys(scan.Joins))
-	case c.hasNode(func(n statement.Plan) bool { return n.Type == "WindowAgg" }):
+	case c.HasNode(func(n statement.Plan) bool { return n.Type == "WindowAgg" }):
 		return "reads all matching rows of " + t.Name + " for a window function"
-	case c.plan.Type == "Unique":
+	case c.Plan.Type == "Unique":
 		return "reads all matching rows of " + t.Name + " to find the distinct ones"
-	case len(scan.SortKeys) > 0 && c.plan.Type == "Limit" && !isAggregated:
+	case len(scan.SortKeys) > 0 && c.Plan.Type == "Limit" && !isAggregated:
 		return fmt.Sprintf("reads all matching rows of %s to sort them by %s", t.Name, listKeys(scan.SortKeys))
 	case isWhole && scan.Scan.Filter == "":
 		return "reads all of " + t.Name
 	case !isWhole && len(filtered) > 0:
 		return fmt.Sprintf("filters many rows of %s, because its index lacks %s", t.Name, listKeys(filtered))
-	case c.hasNode(func(n statement.Plan) bool { return n.Relationship == "SubPlan" }):
+	case c.HasNode(func(n statement.Plan) bool { return n.Relationship == "SubPlan" }):
 		return "reads many rows of " + t.Name + ", and has a subquery that the planner cannot turn into a join"
 	case isAggregated:
 		return "reads all matching rows of " + t.Name + " to count or aggregate them"
 	}
 	return "reads many more rows of " + t.Name + " than it returns"
-}
-
-// isMostlySkipped reports whether a call has returned only a small part of the rows that a node has produced.
-func (c *cost) isMostlySkipped(n statement.Plan) bool {
-	return n.Relationship == "Outer" && n.Rows > float64(excessRows*max(c.rows, 1))
 }
 
 func listKeys(terms []statement.Term) string {

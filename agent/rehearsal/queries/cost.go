@@ -8,138 +8,108 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/sql/statement"
 )
 
-// A call is excessive if its work on large tables exceeds a limit, and if it also reads far more than it returns or
-// changes. Work is counted in buffers.
-const (
-	largeTableRows = 10_000
-	rowsPerBuffer  = 10 // reading this many rows counts as one buffer
+// Limit says when a call is excessive: its work on large tables exceeds Work, and it also reads far more than it returns
+// or changes.
+type Limit struct {
+	Work          int64 // in buffers
+	RowsPerBuffer int64 // reading this many rows counts as one buffer
 
-	workPerSecond = 2_500 // a statement without a rate is taken to run once a second
-	minWorkLimit  = 500
-
-	excessRows    = 50 // per row of the result
-	excessBuffers = 500
-
-	worseBy = 2 // than its predecessor
-)
-
-func workLimit(s Statement) int64 {
-	if s.Rate == 0 {
-		return workPerSecond
-	}
-	return max(minWorkLimit, int64(min(workPerSecond/s.Rate, 1e15)))
+	ExcessRows, ExcessBuffers int64 // per row of the result
 }
 
-// reads is what a call has read from a table and its indexes.
-type reads struct{ rows, buffers int64 }
+// Reads is what a call has read from a table and its indexes.
+type Reads struct{ Rows, Buffers int64 }
 
-func (r reads) work() int64 { return r.buffers + r.rows/rowsPerBuffer }
+func (l Limit) workOf(r Reads) int64 { return r.Buffers + r.Rows/l.RowsPerBuffer }
 
-// cost is the measurement of one call.
-type cost struct {
+// Cost is the measurement of one call.
+type Cost struct {
+	Limit    Limit
 	sql      string // with values, so it must not be shown
-	plan     statement.Plan
-	err      *pgconn.PgError
-	timedOut bool
-	elapsed  time.Duration
+	Plan     statement.Plan
+	Err      *pgconn.PgError
+	TimedOut bool
+	Elapsed  time.Duration
 
-	rows    int64 // returned or changed
-	reads   map[*table]reads
+	Rows    int64 // returned or changed
+	Reads   map[*Table]Reads
 	changed []uint32 // tables
 	indexes []string // that it has scanned
 
-	isDeduced bool // the reads include foreign key checks that an error has prevented
+	IsDeduced bool // the reads include foreign key checks that an error has prevented
 	// isJoinChoice is set if the planner preferred a scan to lookups in an existing index, which would cost about as
 	// much. It changes that plan as the table grows.
 	isJoinChoice bool
 }
 
-func (c *cost) isComplete() bool { return c.err == nil && !c.timedOut }
+func (c *Cost) IsComplete() bool { return c.Err == nil && !c.TimedOut }
 
-func (c *cost) hasNode(matches func(statement.Plan) bool) bool {
-	return slices.ContainsFunc(c.plan.Nodes(), matches)
+func (c *Cost) HasNode(matches func(statement.Plan) bool) bool {
+	return slices.ContainsFunc(c.Plan.Nodes(), matches)
 }
 
 // onLargeTables sums the reads of large tables. If scaled is set, it estimates them for the rows that the instance lacks.
-func (c *cost) onLargeTables(scaled bool) (sum reads) {
-	for t, r := range c.reads {
+func (c *Cost) onLargeTables(scaled bool) (sum Reads) {
+	for t, r := range c.Reads {
 		scale := int64(1)
 		if scaled {
 			scale = t.scale()
 		}
-		if t.isLarge() {
-			sum.rows += scale * r.rows
-			sum.buffers += max(r.buffers, min(scale*r.buffers, scale*r.rows))
+		if t.IsLarge() {
+			sum.Rows += scale * r.Rows
+			sum.Buffers += max(r.Buffers, min(scale*r.Buffers, scale*r.Rows))
 		}
 	}
 	return sum
 }
 
-func (c *cost) work() int64 { return c.onLargeTables(false).work() }
+// Work returns the work on large tables, in buffers.
+func (c *Cost) Work() int64 { return c.Limit.workOf(c.onLargeTables(false)) }
 
-func (c *cost) isExcessive(limit int64) bool { return c.exceeds(c.onLargeTables(false), limit) }
+func (c *Cost) isExcessive() bool { return c.exceeds(c.onLargeTables(false)) }
 
-// mayBeExcessive reports whether the call could be excessive on complete tables.
-func (c *cost) mayBeExcessive(limit int64) bool {
-	return c.onLargeTables(false).rows > 2*max(c.rows, 1) && c.exceeds(c.onLargeTables(true), limit)
+// MayBeExcessive reports whether the call could be excessive on complete tables.
+func (c *Cost) MayBeExcessive() bool {
+	return c.onLargeTables(false).Rows > 2*max(c.Rows, 1) && c.exceeds(c.onLargeTables(true))
 }
 
-func (c *cost) exceeds(r reads, limit int64) bool {
-	rows := max(c.rows, 1)
-	return r.work() > limit && (r.rows > excessRows*rows || r.buffers > excessBuffers*rows) && !c.isJoinChoice
+func (c *Cost) exceeds(r Reads) bool {
+	rows := max(c.Rows, 1)
+	readsFarMore := r.Rows > c.Limit.ExcessRows*rows || r.Buffers > c.Limit.ExcessBuffers*rows
+	return c.Limit.workOf(r) > c.Limit.Work && readsFarMore && !c.isJoinChoice
 }
 
-// largeTables returns the large tables that the call has read, those with the most work first.
-func (c *cost) largeTables() []*table {
-	tables := slices.SortedFunc(maps.Keys(c.reads), func(a, b *table) int {
-		return cmp.Or(cmp.Compare(c.reads[b].work(), c.reads[a].work()), cmp.Compare(a.OID, b.OID))
+// LargeTables returns the large tables that the call has read, those with the most work first.
+func (c *Cost) LargeTables() []*Table {
+	tables := slices.SortedFunc(maps.Keys(c.Reads), func(a, b *Table) int {
+		return cmp.Or(cmp.Compare(c.Limit.workOf(c.Reads[b]), c.Limit.workOf(c.Reads[a])), cmp.Compare(a.OID, b.OID))
 	})
-	return slices.DeleteFunc(tables, func(t *table) bool { return !t.isLarge() })
+	return slices.DeleteFunc(tables, func(t *Table) bool { return !t.IsLarge() })
 }
 
-// report returns nil for a call that was not made.
-func (c *cost) report() *rehearsal.Work {
-	if c == nil {
-		return nil
-	}
-	w := &rehearsal.Work{Rows: c.rows}
-	for _, r := range c.reads {
-		w.RowsRead += r.rows
-		w.Buffers += r.buffers
-	}
-	return w
+// KeyCosts holds the costliest call with an ordinary key, and the call with the busiest key, which may be nil.
+type KeyCosts struct {
+	Ordinary, Busiest *Cost
+	calls             workload.Variant // repeats both
 }
 
-// keyCosts holds the costliest call with an ordinary key, and the call with the busiest key, which may be nil.
-type keyCosts struct{ ordinary, busiest *cost }
+func (k KeyCosts) IsExcessive() bool { return k.Worst().isExcessive() }
 
-// calls returns the variant that repeats both calls.
-func (k keyCosts) calls() workload.Variant {
-	v := workload.Variant{Ordinary: []string{k.ordinary.sql}}
-	if k.busiest != nil {
-		v.Busiest = k.busiest.sql
-	}
-	return v
+func (k KeyCosts) IsCheap() bool {
+	return k.Worst().IsComplete() && k.Worst().Work() <= k.Worst().Limit.Work
 }
 
-func (k keyCosts) isCheap(limit int64) bool {
-	return k.worst(limit).isComplete() && k.worst(limit).work() <= limit
-}
-
-// worst prefers an excessive call to one that does more work for more rows.
-func (k keyCosts) worst(limit int64) *cost {
+// Worst prefers an excessive call to one that does more work for more rows.
+func (k KeyCosts) Worst() *Cost {
 	switch {
-	case k.busiest == nil:
-		return k.ordinary
-	case k.ordinary.isExcessive(limit) && !k.busiest.isExcessive(limit):
-		return k.ordinary
-	case k.busiest.isExcessive(limit) && !k.ordinary.isExcessive(limit), k.busiest.work() > k.ordinary.work():
-		return k.busiest
+	case k.Busiest == nil, k.Ordinary.isExcessive() && !k.Busiest.isExcessive():
+		return k.Ordinary
+	case k.Busiest.isExcessive() && !k.Ordinary.isExcessive(), k.Busiest.Work() > k.Ordinary.Work():
+		return k.Busiest
 	}
-	return k.ordinary
+	return k.Ordinary
 }

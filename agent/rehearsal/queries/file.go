@@ -25,8 +25,8 @@ type Statement struct {
 	Line int     // in its file, or 0
 	Rate float64 // calls per second; known only if Line is 0
 
+	RepeatedFor string   // the statement for whose rows it was repeated
 	types       []string // that its driver declares
-	repeatedFor string   // the statement for whose rows it was repeated
 }
 
 // File holds the statements of an SQL file.
@@ -78,6 +78,6 @@ func (f *File) readComment(comment string, next *Statement) {
 		next.types = strings.Split(types, ", ")
 	}
 	if parent, found := strings.CutPrefix(comment, repeatedComment); found {
-		next.repeatedFor = parent
+		next.RepeatedFor = parent
 	}
 }

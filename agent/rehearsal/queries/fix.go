@@ -3,7 +3,6 @@ package queries
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/postgres/catalog"
-	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/advise"
 	"foreshadow/sql/statement"
 )
@@ -19,21 +17,26 @@ import (
 // maxBuilds is the number of indexes that are tried for one statement.
 const maxBuilds = 4
 
+// IndexTrial is the result of building indexes for an excessive statement.
+type IndexTrial struct {
+	Tried int      // including those that the server has refused
+	Used  []string // the statements that create the indexes that the planner has chosen
+	Bytes int64    // of these indexes
+
+	Costs          KeyCosts // with all indexes
+	IsOtherVariant bool     // Costs is that of a later variant, because the first excessive one remains so
+}
+
 // builtIndex is an index on the copy. Its size is 0 if it could not be built.
 type builtIndex struct {
 	advise.Proposal
 	bytes int64
 }
 
-// advise completes the findings on excessive statements. All statements have been judged before the first index is built.
-func (r *run) advise(ctx context.Context) error {
-	var excessive []*Finding
-	for i, f := range r.result.Findings {
-		if f.excessive != nil {
-			excessive = append(excessive, &r.result.Findings[i])
-		}
-	}
-	if len(excessive) == 0 {
+// tryIndexes runs after all statements have been measured, so that no index affects another statement's verdict.
+func (r *run) tryIndexes(ctx context.Context) (err error) {
+	selected := r.NeedsIndexes(&r.result)
+	if len(selected) == 0 {
 		return nil
 	}
 
@@ -41,44 +44,25 @@ func (r *run) advise(ctx context.Context) error {
 	if _, err := r.owner.Exec(ctx, "SET session_replication_role = replica"); err != nil {
 		return err
 	}
-	today := r.RowsToday(ctx)
-	for i, f := range excessive {
-		f.noteGrowth(today)
-		f.Action = "Correct the other statements first; indexes are tried for " + rehearsal.Count(maxAdvised, "statement") + "."
-		if i >= maxAdvised {
-			continue
-		}
-		r.Step("indexes", int64(i), int64(min(len(excessive), maxAdvised)), "statements")
-		if err := r.findIndexes(ctx, f); err != nil {
+	r.result.RowsToday = r.RowsToday(ctx)
+	for i, m := range selected {
+		r.Step("indexes", int64(i), int64(len(selected)), "statements")
+		if m.Trial, err = r.findIndexes(ctx, statement.NewTermReader(m.SQL), m.Excessive()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// noteGrowth assumes that the work is proportional to the rows of the costliest table.
-func (f *Finding) noteGrowth(today map[string]float64) {
-	c := f.excessive[0].worst(f.limit)
-	t := c.largeTables()[0]
-	var rows float64
-	for _, part := range t.Parts {
-		rows += today[part]
-	}
-
-	isAcceptable := rows < largeTableRows || float64(c.work())*rows <= float64(f.limit*t.Rows)
-	f.Notes.AddIf(rows > 0 && isAcceptable && !c.timedOut, "it is probably acceptable today, when %s has %.0f rows, "+
-		"but not with the %d rows at the horizon", t.Name, rows, t.Rows)
-}
-
-// findIndexes builds indexes until the statement is no longer excessive, and reports those that the planner then uses.
-// An index that does not help alone remains, because a join or an OR can need several.
-func (r *run) findIndexes(ctx context.Context, f *Finding) (err error) {
-	costs := f.excessive[0]
-	before := costs.worst(f.limit)
+// findIndexes builds indexes until the statement is no longer excessive. An index that does not help alone remains,
+// because a join or an OR can need several.
+func (r *run) findIndexes(ctx context.Context, terms statement.TermReader, variants []KeyCosts) (_ *IndexTrial, err error) {
+	trial := &IndexTrial{Costs: variants[0]}
+	before := variants[0].Worst()
 
 	tried := map[string]bool{}
-	for builds := 0; costs.worst(f.limit).isExcessive(f.limit) && builds < maxBuilds; {
-		proposals := r.propose(f, costs.worst(f.limit))
+	for builds := 0; trial.Costs.IsExcessive() && builds < maxBuilds; {
+		proposals := r.propose(terms, trial.Costs.Worst())
 		next := slices.IndexFunc(proposals, func(p advise.Proposal) bool { return !tried[p.Prefix] })
 		if next < 0 {
 			break
@@ -86,79 +70,54 @@ func (r *run) findIndexes(ctx context.Context, f *Finding) (err error) {
 		proposal := proposals[next]
 		tried[proposal.Prefix] = true
 		if err := r.build(ctx, proposal); err != nil {
-			return err
+			return nil, err
 		}
 		if r.built[proposal.Prefix].bytes == 0 {
 			continue
 		}
 
 		builds++
-		if costs, err = r.measureVariant(ctx, f.excessive[0].calls(), f.limit); err != nil {
-			return err
+		if trial.Costs, err = r.measureVariant(ctx, variants[0].calls, before.Limit); err != nil {
+			return nil, err
 		}
 	}
+	trial.Tried = len(tried)
 
 	// No index can make it cheap to count a common state, but the application may ask for a rare one.
-	for _, other := range f.excessive[1:] {
-		if len(tried) == 0 || !costs.worst(f.limit).isExcessive(f.limit) {
+	for _, other := range variants[1:] {
+		if trial.Tried == 0 || !trial.Costs.IsExcessive() {
 			break
 		}
-		otherCosts, err := r.measureVariant(ctx, other.calls(), f.limit)
+		costs, err := r.measureVariant(ctx, other.calls, before.Limit)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if otherCosts.isCheap(f.limit) {
-			costs = otherCosts
-			f.Notes = append(f.Notes, "the index helps only for some states or patterns")
+		if costs.IsCheap() {
+			trial.Costs = costs
+			trial.IsOtherVariant = true
 		}
 	}
 
-	r.reportIndexes(f, before, costs, tried)
-	return nil
-}
-
-// reportIndexes takes the worst call without the indexes, the calls with them, and the prefixes of their names.
-func (r *run) reportIndexes(f *Finding, before *cost, costs keyCosts, tried map[string]bool) {
-	after := costs.worst(f.limit)
 	for _, prefix := range slices.Sorted(maps.Keys(r.built)) {
-		isUsed := costs.ordinary.uses(prefix) || costs.busiest.uses(prefix) || before.isDeduced && tried[prefix]
-		if isUsed && (!after.isExcessive(f.limit) || worseBy*after.work() <= before.work()) {
-			f.Indexes = append(f.Indexes, r.built[prefix].DDL...)
-			f.IndexBytes += r.built[prefix].bytes
+		if trial.Costs.Ordinary.uses(prefix) || trial.Costs.Busiest.uses(prefix) || before.IsDeduced && tried[prefix] {
+			trial.Used = append(trial.Used, r.built[prefix].DDL...)
+			trial.Bytes += r.built[prefix].bytes
 		}
 	}
-
-	f.Action = "Rewrite the statement so that it reads fewer rows, unless only a test sends it."
-	hasPattern := before.hasNode(func(n statement.Plan) bool {
-		conditions, _ := n.Terms()
-		return slices.ContainsFunc(conditions, func(t statement.Term) bool { return t.Place == statement.Pattern })
-	})
-	f.Notes.AddIf(hasPattern && f.Indexes == nil && !r.hasTrigrams, "a trigram index may help, but needs the extension pg_trgm")
-	switch {
-	case len(tried) == 0:
-		f.Notes = append(f.Notes, "no index was found that could help")
-	case f.Indexes == nil:
-		f.Notes = append(f.Notes, fmt.Sprintf("no index helps (%d tried)", len(tried)))
-	case after.isExcessive(f.limit):
-		f.Indexed = after.report()
-		f.Notes = append(f.Notes, "the index helps, but not enough")
-	default:
-		f.Indexed = after.report()
-		f.Action = "Add the index in the report."
-	}
+	return trial, nil
 }
 
-func (c *cost) uses(prefix string) bool {
+func (c *Cost) uses(prefix string) bool {
 	return c != nil && slices.ContainsFunc(c.indexes, func(name string) bool { return strings.HasPrefix(name, prefix) })
 }
 
 // propose returns the indexes for the costliest table of a call, and then for its other large tables.
-func (r *run) propose(f *Finding, c *cost) (proposals []advise.Proposal) {
-	for _, t := range c.largeTables() {
+func (r *run) propose(terms statement.TermReader, c *Cost) (proposals []advise.Proposal) {
+	for _, t := range c.LargeTables() {
 		for _, key := range c.unindexedKeysOf(t) {
 			proposals = append(proposals, r.proposer.ForColumns(t.OID, key.Columns)...)
 		}
-		for _, scan := range r.proposer.ConditionsOn(c.plan, t.OID, f.terms) {
+		for _, scan := range r.proposer.ConditionsOn(c.Plan, t.OID, terms) {
 			proposals = append(proposals, r.proposer.ForScan(scan)...)
 		}
 	}
@@ -172,11 +131,11 @@ func (r *run) build(ctx context.Context, p advise.Proposal) error {
 		return nil
 	}
 
-	index := builtIndex{Proposal: p}
+	index := &builtIndex{Proposal: p}
+	r.built[p.Prefix] = index
 	_, err := r.owner.Exec(ctx, p.Build)
 	refused, ok := errors.AsType[*pgconn.PgError](err)
 	if ok && slices.Contains([]string{"0A", "22", "42", "54"}, refused.Code[:2]) {
-		r.built[p.Prefix] = index
 		return nil
 	}
 	if err != nil {
@@ -184,8 +143,7 @@ func (r *run) build(ctx context.Context, p advise.Proposal) error {
 	}
 
 	err = r.owner.QueryRow(ctx, "SELECT sum(pg_relation_size(n)) FROM unnest($1::text[]) n", p.Names).Scan(&index.bytes)
-	r.built[p.Prefix] = index
-	for _, t := range r.tables {
+	for _, t := range r.result.Tables {
 		t.unindexedKeys = slices.DeleteFunc(t.unindexedKeys, func(k catalog.ForeignKey) bool {
 			own := r.proposer.ForColumns(t.OID, k.Columns)
 			return len(own) > 0 && own[0].Prefix == p.Prefix

@@ -34,89 +34,113 @@ type counter struct {
 	Buffers, RowsRead, Scans, Writes int64
 }
 
+func (r *run) measureStatement(ctx context.Context, m *Measurement) error {
+	if m.Skipped != nil && m.Skipped.Text == "" { // the server may know a newer syntax than the agent
+		_, err := r.session.PgConn().Prepare(ctx, "", m.SQL, nil)
+		m.Skipped.Rejected, _ = errors.AsType[*pgconn.PgError](err)
+	}
+	for _, v := range m.Variants {
+		costs, err := r.measureVariant(ctx, v, r.LimitFor(m.Rate))
+		if err != nil {
+			return err
+		}
+		m.Costs = append(m.Costs, costs)
+	}
+	if m.Excessive() == nil {
+		return nil
+	}
+
+	m.Cause = r.describeCause(statement.NewTermReader(m.SQL), m.Excessive()[0].Worst())
+	if m.Predecessor == nil {
+		return nil
+	}
+	return r.measureStatement(ctx, m.Predecessor)
+}
+
 // measureVariant makes the calls of a variant. It makes no further ordinary call after an excessive one.
-func (r *run) measureVariant(ctx context.Context, v workload.Variant, limit int64) (costs keyCosts, err error) {
+func (r *run) measureVariant(ctx context.Context, v workload.Variant, limit Limit) (costs KeyCosts, err error) {
 	for _, sql := range v.Ordinary {
 		c, err := r.measure(ctx, sql, limit)
 		if err != nil {
 			return costs, err
 		}
-		if old := costs.ordinary; old == nil || c.isExcessive(limit) || !old.isComplete() || c.isComplete() && c.work() > old.work() {
-			costs.ordinary = c
+		if old := costs.Ordinary; old == nil || c.isExcessive() || !old.IsComplete() || c.IsComplete() && c.Work() > old.Work() {
+			costs.Ordinary = c
 		}
-		if c.isExcessive(limit) || c.timedOut {
+		if c.isExcessive() || c.TimedOut {
 			break
 		}
 	}
 
-	if v.Absent != "" && !costs.ordinary.isExcessive(limit) {
+	if v.Absent != "" && !costs.Ordinary.isExcessive() {
 		c, err := r.measure(ctx, v.Absent, limit)
 		if err != nil {
 			return costs, err
 		}
-		if c.isExcessive(limit) {
-			costs.ordinary = c
+		if c.isExcessive() {
+			costs.Ordinary = c
 		}
 	}
+	costs.calls = workload.Variant{Ordinary: []string{costs.Ordinary.sql}, Busiest: v.Busiest}
 	if v.Busiest != "" {
-		costs.busiest, err = r.measure(ctx, v.Busiest, limit)
+		costs.Busiest, err = r.measure(ctx, v.Busiest, limit)
 	}
 	return costs, err
 }
 
 // measure makes one call, and examines the alternatives of an excessive one.
-func (r *run) measure(ctx context.Context, sql string, limit int64) (*cost, error) {
-	c, err := r.call(ctx, sql, "")
+func (r *run) measure(ctx context.Context, sql string, limit Limit) (*Cost, error) {
+	c, err := r.call(ctx, sql, "", limit)
 	if err != nil {
 		return nil, err
 	}
-	if c.err != nil && c.err.Code == foreignKeyViolation {
+	if c.Err != nil && c.Err.Code == foreignKeyViolation {
 		r.addPreventedChecks(c)
 	}
 
-	scansToJoin := c.hasNode(func(n statement.Plan) bool { return n.HashCond+n.MergeCond != "" })
-	if !scansToJoin || !c.isExcessive(limit) {
+	scansToJoin := c.HasNode(func(n statement.Plan) bool { return n.HashCond+n.MergeCond != "" })
+	if !scansToJoin || !c.isExcessive() {
 		return c, nil
 	}
 	plan, err := r.estimate(ctx, sql, lookupsOnlySQL)
-	if err != nil || plan.Cost > joinChoiceRatio*c.plan.Cost {
+	if err != nil || plan.Cost > joinChoiceRatio*c.Plan.Cost {
 		return c, err
 	}
-	lookups, err := r.call(ctx, sql, lookupsOnlySQL)
+	lookups, err := r.call(ctx, sql, lookupsOnlySQL, limit)
 	if err != nil {
 		return nil, err
 	}
-	c.isJoinChoice = lookups.isComplete() && !lookups.isExcessive(limit) && c.work() <= joinChoiceRatio*lookups.work()
+	c.isJoinChoice = lookups.IsComplete() && !lookups.isExcessive() && c.Work() <= joinChoiceRatio*lookups.Work()
 	return c, nil
 }
 
 // addPreventedChecks corrects the cost of deleting a row that is still referenced. The application deletes the
 // referencing rows first, so the server does not read them, but scans all of each table whose foreign key has no index.
-func (r *run) addPreventedChecks(c *cost) {
-	if !c.hasNode(func(n statement.Plan) bool { return n.Operation == "Delete" }) {
+func (r *run) addPreventedChecks(c *Cost) {
+	if !c.HasNode(func(n statement.Plan) bool { return n.Operation == "Delete" }) {
 		return
 	}
-	for _, t := range r.tables {
-		isInPlan := c.hasNode(func(n statement.Plan) bool { return slices.Contains(t.Parts, n.Schema+"."+n.Relation) })
-		if t.Name == c.err.TableName && !isInPlan {
-			delete(c.reads, t)
+	for _, t := range r.result.Tables {
+		isInPlan := c.HasNode(func(n statement.Plan) bool { return slices.Contains(t.Parts, n.Schema+"."+n.Relation) })
+		if t.Name == c.Err.TableName && !isInPlan {
+			delete(c.Reads, t)
 		}
 		if len(c.unindexedKeysOf(t)) > 0 {
-			c.reads[t] = reads{max(c.reads[t].rows, t.Rows), max(c.reads[t].buffers, t.Pages)}
-			c.isDeduced = true
+			c.Reads[t] = Reads{max(c.Reads[t].Rows, t.Rows), max(c.Reads[t].Buffers, t.Pages)}
+			c.IsDeduced = true
 		}
 	}
 }
 
 // unindexedKeysOf returns the foreign keys of a table that have no index, and reference a table that the call has changed.
-func (c *cost) unindexedKeysOf(t *table) []catalog.ForeignKey {
+func (c *Cost) unindexedKeysOf(t *Table) []catalog.ForeignKey {
 	return slices.DeleteFunc(slices.Clone(t.unindexedKeys), func(k catalog.ForeignKey) bool {
 		return !slices.Contains(c.changed, k.Parent)
 	})
 }
 
 // call runs a statement in a transaction that it rolls back. It returns an error only if the session fails.
-func (r *run) call(ctx context.Context, sql, settings string) (*cost, error) {
+func (r *run) call(ctx context.Context, sql, settings string, limit Limit) (*Cost, error) {
 	if _, err := r.session.Exec(ctx, beginSQL+settings); err != nil {
 		return nil, err
 	}
@@ -129,12 +153,12 @@ func (r *run) call(ctx context.Context, sql, settings string) (*cost, error) {
 		return nil, err
 	}
 
-	c := &cost{sql: sql, reads: map[*table]reads{}}
+	c := &Cost{Limit: limit, sql: sql, Reads: map[*Table]Reads{}}
 	began := time.Now()
-	c.plan, err = r.explain(ctx, "ANALYZE, TIMING OFF, ", sql)
-	c.elapsed = time.Since(began)
-	c.rows = int64(c.plan.Rows)
-	if err != nil && !errors.As(err, &c.err) {
+	c.Plan, err = r.explain(ctx, "ANALYZE, TIMING OFF, ", sql)
+	c.Elapsed = time.Since(began)
+	c.Rows = int64(c.Plan.Rows)
+	if err != nil && !errors.As(err, &c.Err) {
 		return nil, err
 	}
 
@@ -150,19 +174,19 @@ func (r *run) call(ctx context.Context, sql, settings string) (*cost, error) {
 	}
 	r.addCounters(c, before, after)
 
-	if c.err == nil {
+	if c.Err == nil {
 		return c, nil
 	}
-	c.plan, err = r.estimate(ctx, sql, settings)
-	if c.err.Code == sqlerr.QueryCanceled {
-		c.err = nil
-		c.timedOut = true
-		c.rows = max(c.rows, int64(c.plan.PlanRows))
+	c.Plan, err = r.estimate(ctx, sql, settings)
+	if c.Err.Code == sqlerr.QueryCanceled {
+		c.Err = nil
+		c.TimedOut = true
+		c.Rows = max(c.Rows, int64(c.Plan.PlanRows))
 	}
 	return c, err
 }
 
-func (r *run) addCounters(c *cost, before, after []counter) {
+func (r *run) addCounters(c *Cost, before, after []counter) {
 	earlier := map[uint32]counter{}
 	for _, n := range before {
 		earlier[n.OID] = n
@@ -171,11 +195,11 @@ func (r *run) addCounters(c *cost, before, after []counter) {
 	var writes int64
 	for _, n := range after {
 		old := earlier[n.OID]
-		t := r.tables[n.Table]
+		t := r.result.Tables[n.Table]
 		if t == nil || n.Buffers == old.Buffers {
 			continue
 		}
-		c.reads[t] = reads{c.reads[t].rows + n.RowsRead - old.RowsRead, c.reads[t].buffers + n.Buffers - old.Buffers}
+		c.Reads[t] = Reads{c.Reads[t].Rows + n.RowsRead - old.RowsRead, c.Reads[t].Buffers + n.Buffers - old.Buffers}
 		if n.Scans > old.Scans {
 			c.indexes = append(c.indexes, n.Name)
 		}
@@ -184,7 +208,7 @@ func (r *run) addCounters(c *cost, before, after []counter) {
 			c.changed = append(c.changed, n.Table)
 		}
 	}
-	c.rows = max(c.rows, writes)
+	c.Rows = max(c.Rows, writes)
 }
 
 // estimate plans a statement without running it. The plan is empty if the server rejects the statement.

@@ -1,6 +1,6 @@
-// Package queries judges the statements that production does not run yet, on the migrated copy of a release test. It
-// calls them with real keys under the tester's role, counts their work, and builds an index for those that do too much.
-// Package release calls it last, because it changes the copy.
+// Package queries measures the statements that production does not run yet, on the migrated copy of a release test. It
+// calls them with real keys under the tester's role, counts their work, and tries indexes. Package judge sets the limits
+// and decides. Package release calls it last, because it changes the copy.
 package queries
 
 import (
@@ -21,16 +21,17 @@ import (
 	"foreshadow/sql/statement"
 )
 
-const (
-	batchSize  = 50 // statements whose samples are in memory at once
-	maxAdvised = 10 // failed statements for which indexes are built
-)
+// batchSize is the number of statements whose samples are in memory at once.
+const batchSize = 50
 
 // Options describes a test of new statements.
 type Options struct {
 	File       File
 	Production []workload.Statement
 	Dismissed  []string
+
+	LimitFor     func(rate float64) Limit
+	NeedsIndexes func(*Result) []*Measurement // selects the statements for which indexes are tried
 
 	Copy        *host.Lease
 	Workload    workload.Options // its statements are ignored
@@ -40,41 +41,63 @@ type Options struct {
 	Step      rehearsal.Progress
 }
 
-// Result holds the findings, the failures first.
+// Result holds the measurements of all new statements.
 type Result struct {
-	Findings   []Finding
-	Omitted    map[Omission]int
-	Procedures int // the omitted statements that run code
+	Measurements []*Measurement
+	Omitted      map[Omission]int
+	Procedures   int // the omitted statements that run code
+
+	Tables      map[uint32]*Table
+	RowsToday   map[string]float64 // read only if indexes were tried
+	HasTrigrams bool
+
+	Findings []Finding // set only by the judge, in its own copy
 }
 
-// Finding is the verdict on one new statement.
+// Measurement is what the calls of one new statement have shown. Its SQL and its example have values, so they must not
+// be shown.
+type Measurement struct {
+	Statement
+	workload.Example
+	Parsed      statement.Statement // zero if the agent cannot parse it
+	Fingerprint string              // the same for statements that differ only in their constants
+	Costs       []KeyCosts          // of each variant
+
+	// The rest is measured only if a variant is excessive.
+	Cause       string       // continues a sentence about the statement
+	Predecessor *Measurement // production's statement that it replaces, or nil
+	Trial       *IndexTrial  // nil unless Options.NeedsIndexes has selected it
+}
+
+// Excessive returns the variants from the first excessive one on, or nil.
+func (m *Measurement) Excessive() []KeyCosts {
+	if i := slices.IndexFunc(m.Costs, KeyCosts.IsExcessive); i >= 0 {
+		return m.Costs[i:]
+	}
+	return nil
+}
+
+// Finding is the judge's verdict on one new statement.
 type Finding struct {
 	rehearsal.Query
 	Action    string           // whole sentences that say what to do, unless the verdict is pass
 	Unchecked string           // completes "statements ...", if a pass rests on a check that could not run
 	Names     difference.Names // that it uses
 	Calls     rehearsal.Statement
-
-	fingerprint string
-	limit       int64
-	terms       statement.TermReader
-	excessive   []keyCosts // the variants from the first excessive one on; nil unless it fails for its work
 }
 
 type run struct {
 	Options
-	result      Result
-	session     *pgx.Conn // of the tester
-	owner       *pgx.Conn // never runs a tester's statement
-	tables      map[uint32]*table
-	proposer    *advise.Proposer
-	hasTrigrams bool
-	built       map[string]builtIndex // by prefix
+	result   Result
+	session  *pgx.Conn // of the tester
+	owner    *pgx.Conn // never runs a tester's statement
+	proposer *advise.Proposer
+	built    map[string]*builtIndex // by prefix
 }
 
-// Run judges the new statements.
+// Run measures the new statements.
 func Run(ctx context.Context, o Options) (*Result, error) {
-	r := &run{Options: o, result: Result{Omitted: map[Omission]int{}}, built: map[string]builtIndex{}}
+	r := &run{Options: o, result: Result{Omitted: map[Omission]int{}}, built: map[string]*builtIndex{}}
 	selected, err := r.selectNew(ctx)
 	if err != nil || len(selected) == 0 {
 		return &r.result, err
@@ -92,94 +115,61 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 		return nil, err
 	}
 
-	if err := r.judgeAll(ctx, selected); err != nil {
+	if err := r.measureAll(ctx, selected); err != nil {
 		return nil, fmt.Errorf("call a new statement: %w", err)
 	}
-	if err := r.advise(ctx); err != nil {
+	if err := r.tryIndexes(ctx); err != nil {
 		return nil, fmt.Errorf("try an index for a new statement: %w", err)
 	}
 	return &r.result, nil
 }
 
-// judgeAll keeps the worst finding of the statements that differ only in their constants.
-func (r *run) judgeAll(ctx context.Context, selected []newQuery) error {
-	var findings []Finding
+// measureAll begins with the reads, because a write that is rolled back still makes index-only scans visit the table.
+func (r *run) measureAll(ctx context.Context, selected []*Measurement) error {
+	slices.SortStableFunc(selected, func(a, b *Measurement) int { return cmp.Compare(a.Parsed.Kind, b.Parsed.Kind) })
 	omitted := map[string]bool{}
-	done := 0
-	for _, batch := range batches(selected) {
-		examples, predecessors, err := r.readExamples(ctx, batch)
-		if err != nil {
-			return err
-		}
-		for i, q := range batch {
-			r.Step("new statements", int64(done), int64(len(selected)), "statements")
-			done++
-			if r.usesTestTable(examples[i]) {
-				omitted[q.fingerprint] = true
-				continue
-			}
-			f, err := r.judge(ctx, q, examples[i], predecessors[i])
-			if err != nil {
+	for i, m := range selected {
+		r.Step("new statements", int64(i), int64(len(selected)), "statements")
+		if i%batchSize == 0 {
+			if err := r.readExamples(ctx, selected[i:min(i+batchSize, len(selected))]); err != nil {
 				return err
 			}
-			findings = append(findings, f)
 		}
+
+		if r.usesTestTable(m.Example) {
+			omitted[m.Fingerprint] = true
+			continue
+		}
+		if err := r.measureStatement(ctx, m); err != nil {
+			return err
+		}
+		r.result.Measurements = append(r.result.Measurements, m)
 	}
 	r.result.Omitted[TestTables] = len(omitted)
-
-	severity := []string{rehearsal.Fail, rehearsal.Unknown, rehearsal.Pass}
-	slices.SortStableFunc(findings, func(a, b Finding) int {
-		return cmp.Or(slices.Index(severity, a.Verdict)-slices.Index(severity, b.Verdict), a.Line-b.Line)
-	})
-	isReported := map[string]bool{}
-	for _, f := range findings {
-		if !isReported[f.fingerprint] {
-			isReported[f.fingerprint] = true
-			r.result.Findings = append(r.result.Findings, f)
-		}
-	}
 	return nil
 }
 
-// batches puts the reads first, because a write that is rolled back still makes index-only scans visit the table.
-func batches(selected []newQuery) [][]newQuery {
-	var reads, writes []newQuery
-	for _, q := range selected {
-		if q.writes {
-			writes = append(writes, q)
-		} else {
-			reads = append(reads, q)
-		}
-	}
-	return slices.AppendSeq(slices.Collect(slices.Chunk(reads, batchSize)), slices.Chunk(writes, batchSize))
-}
-
-// readExamples returns the calls of some statements, and those of their predecessors by the same index. Both come from
-// the same samples, so they have the same keys.
-func (r *run) readExamples(ctx context.Context, batch []newQuery) ([]workload.Example, map[int]workload.Example, error) {
+// readExamples chooses the calls of some statements and of their predecessors. Both come from the same samples, so they
+// have the same keys.
+func (r *run) readExamples(ctx context.Context, batch []*Measurement) error {
 	o := r.Workload
 	o.Groups = nil
 	o.Statements = nil
-	for _, q := range batch {
-		o.Statements = append(o.Statements, runnable(q.SQL, q.types))
-	}
-	var successors []int
-	for i, q := range batch {
-		if q.predecessor != "" {
-			successors = append(successors, i)
-			o.Statements = append(o.Statements, workload.Statement{Text: q.predecessor, IsNew: true})
+	var all []*Measurement
+	for _, m := range batch {
+		all = append(all, m)
+		o.Statements = append(o.Statements, runnable(m.SQL, m.types))
+		if m.Predecessor != nil {
+			all = append(all, m.Predecessor)
+			o.Statements = append(o.Statements, workload.Statement{Text: m.Predecessor.SQL, IsNew: true})
 		}
 	}
 
 	examples, err := workload.Examples(ctx, o)
-	if err != nil {
-		return nil, nil, err
+	for i, e := range examples {
+		all[i].Example = e
 	}
-	predecessors := map[int]workload.Example{}
-	for n, i := range successors {
-		predecessors[i] = examples[len(batch)+n]
-	}
-	return examples, predecessors, nil
+	return err
 }
 
 //go:embed sql

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/agent/rehearsal/dismiss"
 	"foreshadow/agent/rehearsal/load"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/sql/pgquery"
@@ -30,16 +31,8 @@ const (
 // decide the plan, but a test suite may send thousands.
 const maxForms = 4
 
-// newQuery is a statement to judge.
-type newQuery struct {
-	Statement
-	fingerprint string
-	writes      bool
-	predecessor string // the text of production's statement that it replaces, or empty
-}
-
 // selectNew returns the statements to judge, and counts the others.
-func (r *run) selectNew(ctx context.Context) ([]newQuery, error) {
+func (r *run) selectNew(ctx context.Context) ([]*Measurement, error) {
 	production := map[string]string{} // by fingerprint
 	for _, s := range r.Production {
 		if fingerprint, err := pgquery.Fingerprint(s.Text); err == nil && s.Measured {
@@ -47,7 +40,7 @@ func (r *run) selectNew(ctx context.Context) ([]newQuery, error) {
 		}
 	}
 
-	var selected []newQuery
+	var selected []*Measurement
 	forms := map[string][]string{}
 	for i, s := range r.File.Statements {
 		r.Step("new statements", int64(i), int64(len(r.File.Statements)), "statements")
@@ -56,7 +49,7 @@ func (r *run) selectNew(ctx context.Context) ([]newQuery, error) {
 		}
 		fingerprint, err := pgquery.Fingerprint(s.SQL)
 		if err != nil || s.Line == 0 { // one with a rate is always judged
-			selected = append(selected, newQuery{Statement: s, fingerprint: fmt.Sprint("#", i)})
+			selected = append(selected, &Measurement{Statement: s, Fingerprint: fmt.Sprint("#", i)})
 			continue
 		}
 
@@ -70,7 +63,7 @@ func (r *run) selectNew(ctx context.Context) ([]newQuery, error) {
 			omission = r.omissionOf(s.SQL)
 		}
 		if omission == "" {
-			selected = append(selected, newQuery{Statement: s, fingerprint: fingerprint})
+			selected = append(selected, &Measurement{Statement: s, Fingerprint: fingerprint})
 		} else if known == nil {
 			r.result.Omitted[omission]++
 		}
@@ -102,10 +95,16 @@ func (r *run) omissionOf(sql string) Omission {
 	return ""
 }
 
-func findPredecessors(selected []newQuery, production []string) {
-	if len(selected) == 0 {
-		return
-	}
+// TableID returns the identifier that leaves out the statements on a table that does not exist.
+func TableID(name string) string { return dismiss.ID("table " + name) }
+
+func (r *run) usesTestTable(e workload.Example) bool {
+	return slices.ContainsFunc(e.Tables, func(t workload.NamedTable) bool {
+		return t.OID == 0 && (slices.Contains(r.File.testTables, t.Name) || slices.Contains(r.Dismissed, TableID(t.Name)))
+	})
+}
+
+func findPredecessors(selected []*Measurement, production []string) {
 	bySearch := map[string]string{}
 	for _, text := range production {
 		s, _ := statement.Parse(text) // an invalid statement has no search
@@ -113,10 +112,11 @@ func findPredecessors(selected []newQuery, production []string) {
 	}
 	delete(bySearch, "")
 
-	for i, q := range selected {
-		s, _ := statement.Parse(q.SQL)
-		selected[i].predecessor = bySearch[s.Search()]
-		selected[i].writes = s.Kind == statement.Write
+	for _, m := range selected {
+		m.Parsed, _ = statement.Parse(m.SQL) // the example will have the error
+		if text := bySearch[m.Parsed.Search()]; text != "" {
+			m.Predecessor = &Measurement{Statement: Statement{SQL: text, Rate: m.Rate}}
+		}
 	}
 }
 

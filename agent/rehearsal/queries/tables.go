@@ -10,33 +10,31 @@ import (
 	"foreshadow/agent/rehearsal/advise"
 )
 
-// tableRow is a row of sql/tables.sql.
-type tableRow struct {
+// LargeTableRows is the size from which the work on a table counts.
+const LargeTableRows = 10_000
+
+// Table is a relation of the copy, as sql/tables.sql describes it. A partitioned table includes its partitions.
+type Table struct {
 	OID         uint32
 	Name        string
 	Parts       []string // itself and its partitions, as schema.table
 	Rows, Pages int64
 	IsGranted   bool
-}
 
-// table is a relation of the copy. A partitioned table includes its partitions.
-type table struct {
-	tableRow
-	lacking difference.Record // why it has fewer rows than it stands for
-
+	Lacking       difference.Record    `db:"-"` // why it has fewer rows than it stands for
 	unindexedKeys []catalog.ForeignKey // for which a deletion of the referenced row scans the table
 }
 
-func (t *table) isLarge() bool {
-	return t.Rows >= largeTableRows || slices.ContainsFunc(t.lacking, func(d difference.Difference) bool {
-		return d.FullRows >= largeTableRows
+func (t *Table) IsLarge() bool {
+	return t.Rows >= LargeTableRows || slices.ContainsFunc(t.Lacking, func(d difference.Difference) bool {
+		return d.FullRows >= LargeTableRows
 	})
 }
 
 // scale returns the number of rows that each row stands for.
-func (t *table) scale() int64 {
+func (t *Table) scale() int64 {
 	scale := int64(1)
-	for _, d := range t.lacking {
+	for _, d := range t.Lacking {
 		scale = max(scale, (d.FullRows+d.Rows/2)/max(d.Rows, 1))
 	}
 	return scale
@@ -48,16 +46,16 @@ func (r *run) readTables(ctx context.Context) error {
 	for _, s := range r.Production {
 		callers = append(callers, s.Roles...)
 	}
-	rows, err := catalog.Rows[tableRow](ctx, r.owner, sqlFile("tables"), callers)
+	rows, err := catalog.Rows[Table](ctx, r.owner, sqlFile("tables"), callers)
 	if err != nil {
 		return fmt.Errorf("read the sizes of the tables: %w", err)
 	}
 
-	r.tables = map[uint32]*table{}
+	r.result.Tables = map[uint32]*Table{}
 	lacking := r.Differences.Filter(difference.Difference.LacksRows)
 	for _, row := range rows {
-		isPart := func(d difference.Difference) bool { return slices.Contains(row.Parts, d.Table) }
-		r.tables[row.OID] = &table{tableRow: row, lacking: lacking.Filter(isPart)}
+		row.Lacking = lacking.Filter(func(d difference.Difference) bool { return slices.Contains(row.Parts, d.Table) })
+		r.result.Tables[row.OID] = &row
 	}
 
 	definitions, err := catalog.Tables(ctx, catalog.On(r.owner))
@@ -67,7 +65,7 @@ func (r *run) readTables(ctx context.Context) error {
 	for _, d := range definitions {
 		for _, key := range d.ForeignKeys {
 			servesKey := func(x catalog.Index) bool { return x.Valid && slices.Contains(key.Columns, x.KeyColumns[0]) }
-			if t := r.tables[d.Root]; t != nil && d.Kind == "r" && !slices.ContainsFunc(d.Indexes, servesKey) {
+			if t := r.result.Tables[d.Root]; t != nil && d.Kind == "r" && !slices.ContainsFunc(d.Indexes, servesKey) {
 				t.unindexedKeys = append(t.unindexedKeys, key)
 			}
 		}
@@ -77,7 +75,7 @@ func (r *run) readTables(ctx context.Context) error {
 	const trigramSQL = `SELECT coalesce(min(nspname), '') FROM pg_extension JOIN pg_namespace n ON n.oid = extnamespace
 		WHERE extname = 'pg_trgm'`
 	err = r.owner.QueryRow(ctx, trigramSQL).Scan(&trigramSchema)
-	r.hasTrigrams = trigramSchema != ""
+	r.result.HasTrigrams = trigramSchema != ""
 	r.proposer = advise.NewProposer(definitions, trigramSchema)
 	return err
 }

@@ -4,9 +4,10 @@ import (
 	"context"
 
 	"foreshadow/agent/rehearsal/queries"
+	"foreshadow/agent/rehearsal/release/judge"
 )
 
-// judgeNewStatements judges the parameters queries and statements_after on the changed copy.
+// judgeNewStatements measures the parameters queries and statements_after on the changed copy.
 func judgeNewStatements(ctx context.Context, t *measurement) error {
 	file := t.options.queries
 	for _, s := range t.options.after {
@@ -22,7 +23,7 @@ func judgeNewStatements(ctx context.Context, t *measurement) error {
 	}
 	t.NewStatements, err = queries.Run(ctx, queries.Options{File: file, Production: t.Projection.Statements,
 		Dismissed: t.Dismissed, Copy: t.candidate, Workload: o, Differences: t.Differences, RowsToday: t.readRowsToday,
-		Step: t.step})
+		Step: t.step, LimitFor: judge.LimitForRate, NeedsIndexes: t.NeedsIndexes})
 	return err
 }
 

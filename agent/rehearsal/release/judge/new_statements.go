@@ -10,6 +10,7 @@ import (
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/dismiss"
 	"foreshadow/agent/rehearsal/queries"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/units"
 )
 
@@ -19,19 +20,25 @@ const PhaseQuery = "query"
 // storedQueries limits the new statements in a report. Those that pass come last.
 const storedQueries = 1000
 
-// addNewStatements adds the calls of the statements that production does not run yet.
+// addNewStatements judges the statements that production does not run yet, and adds their calls.
 func (p *report) addNewStatements() {
 	if p.NewStatements == nil {
 		return
 	}
-	all := p.NewStatements.Findings
+	judged := *p.NewStatements // the caller's record must not change
+	for _, s := range p.judgeNewStatements(&judged) {
+		judged.Findings = append(judged.Findings, s.Finding)
+	}
+	p.NewStatements = &judged
+
+	all := judged.Findings
 	for _, f := range all[:min(len(all), storedQueries)] {
 		if f.Unchecked != "" {
 			f.Notes = append(slices.Clone(f.Notes), "it is one of the unchecked statements "+f.Unchecked)
 		}
 		p.result.Queries = append(p.result.Queries, f.Query)
 		line := f.Calls
-		line.Phase = "after"
+		line.Phase = PhaseAfter
 		line.Text = f.Text
 		line.Note = "new statement"
 		p.result.Statements = append(p.result.Statements, line)
@@ -55,7 +62,7 @@ func checkNewStatements(j *judgment) (found findings) {
 			unchecked[f.Unchecked] = append(unchecked[f.Unchecked], f.Line)
 		}
 	}
-	for _, verdict := range []string{rehearsal.Fail, rehearsal.Unknown, rehearsal.Pass} {
+	for _, verdict := range bySeverity {
 		found.add(listNewStatements(byVerdict[verdict])...)
 		if verdict != rehearsal.Pass && len(byVerdict[verdict]) > 0 {
 			found.add(objectToNewStatements(byVerdict[verdict]))
@@ -81,34 +88,27 @@ func checkNewStatements(j *judgment) (found findings) {
 // listLines returns the first lines of the file in parentheses. Statements with a rate have the line 0.
 func listLines(lines []int) string {
 	const listed = 5
-	var numbers []string
-	for _, line := range lines {
-		if line > 0 {
-			numbers = append(numbers, strconv.Itoa(line))
-		}
-	}
-
+	lines = slices.DeleteFunc(slices.Clone(lines), func(line int) bool { return line == 0 })
+	numbers := quote.List(lines[:min(len(lines), listed)], strconv.Itoa)
 	switch {
-	case len(numbers) == 0:
+	case len(lines) == 0:
 		return ""
-	case len(numbers) == 1:
-		return " (line " + numbers[0] + ")"
-	case len(numbers) > listed:
-		numbers = append(numbers[:listed], "...")
+	case len(lines) == 1:
+		return " (line " + numbers + ")"
+	case len(lines) > listed:
+		numbers += ", ..."
 	}
-	return " (lines " + strings.Join(numbers, ", ") + ")"
+	return " (lines " + numbers + ")"
 }
 
 func summarizeNewStatements(result *queries.Result) string {
-	var omitted []string
+	var omitted rehearsal.Notes
 	for _, reason := range slices.Sorted(maps.Keys(result.Omitted)) {
-		if n := result.Omitted[reason]; n > 0 {
-			omitted = append(omitted, fmt.Sprintf("%d %s", n, reason))
-		}
+		omitted.AddIf(result.Omitted[reason] > 0, "%d %s", result.Omitted[reason], reason)
 	}
 
 	summary := rehearsal.Notes{"judged " + count(len(result.Findings), "new statement")}
-	summary.AddIf(len(omitted) > 0, "left out %s", strings.Join(omitted, "; "))
+	summary.AddIf(len(omitted) > 0, "left out %s", omitted)
 	return summary.String()
 }
 
@@ -155,13 +155,9 @@ func describeQuery(q rehearsal.Query) (lines rehearsal.Notes) {
 			fmt.Sprintf("with that (%s), it %s", units.Size(q.IndexBytes), q.Indexed))
 	}
 
-	var identity []string
-	if q.Line > 0 {
-		identity = append(identity, fmt.Sprint("line ", q.Line))
-	}
-	if q.Dismissal != "" {
-		identity = append(identity, "identifier "+q.Dismissal)
-	}
+	var identity rehearsal.Notes
+	identity.AddIf(q.Line > 0, "line %d", q.Line)
+	identity.AddIf(q.Dismissal != "", "identifier %s", q.Dismissal)
 	lines.AddIf(len(identity) > 0, "%s", strings.Join(identity, ", "))
 	return lines
 }

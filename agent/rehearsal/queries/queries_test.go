@@ -1,0 +1,180 @@
+package queries_test
+
+import (
+	"context"
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"foreshadow/agent/orchestrator/host"
+	"foreshadow/agent/orchestrator/host/hosttest"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/load"
+	"foreshadow/agent/rehearsal/queries"
+	"foreshadow/agent/rehearsal/release/judge"
+	"foreshadow/agent/rehearsal/workload"
+)
+
+//go:embed testdata/billing.sql
+var billingSQL string
+
+// judgeFile measures a file of statements after a script, and returns the judge's report on them.
+func judgeFile(t *testing.T, script, text string, production ...string) rehearsal.Report {
+	t.Helper()
+	instance := hosttest.New(t, "next", host.Spec{Settings: map[string]string{"fsync": "off", "autovacuum": "off"}})
+	instance.Run("postgres", "CREATE DATABASE next")
+	instance.Run("next", "CREATE ROLE foreshadow_approver LOGIN; GRANT CREATE ON SCHEMA public TO foreshadow_approver;"+
+		billingSQL+script)
+
+	record := judge.Record{Kind: judge.QueriesOnly, Projection: &load.Projection{}}
+	o := queries.Options{Copy: instance.Lease, LimitFor: judge.LimitForRate, NeedsIndexes: record.NeedsIndexes,
+		RowsToday: func(context.Context) map[string]float64 { return nil }, Step: func(string, int64, int64, string) {}}
+	for _, sql := range production {
+		o.Production = append(o.Production, workload.Statement{Text: sql, Measured: true, Roles: []string{"web"}})
+	}
+
+	var err error
+	if o.File, err = queries.ReadFile(text); err != nil {
+		t.Fatal(err)
+	}
+	trial := load.Trial{Runner: &rehearsal.Runner{Options: rehearsal.Options{Now: time.Now}}, Lease: instance.Lease,
+		Source: rehearsal.Source{SystemID: "1"}, Projection: record.Projection}
+	if o.Workload, err = trial.Workload(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	o.Workload.Duration = time.Millisecond
+	if record.NewStatements, err = queries.Run(t.Context(), o); err != nil {
+		t.Fatal(err)
+	}
+	return judge.Decide(record, judge.Limits{}).Report
+}
+
+func TestNewStatementsGetVerdictCauseAndFix(t *testing.T) {
+	t.Parallel()
+	production := []string{"SELECT id FROM invoices WHERE reference = $1 AND agent_id = $2",
+		"SELECT id FROM invoices WHERE upper(reference) = $1", "SELECT * FROM invoices"}
+	const omitted = ""
+	cases := []struct{ sql, verdict, want string }{
+		{"SELECT id FROM invoices WHERE lower(reference) = $1", rehearsal.Fail,
+			"no index serves its condition on lower(reference).*ON public.invoices (lower(reference));"},
+		{"SELECT id FROM invoices WHERE account_id = 1 ORDER BY created_at DESC LIMIT 20", rehearsal.Fail,
+			"to sort them by created_at.*the busiest key reads 90000 rows.*ON public.invoices (account_id, created_at);"},
+		{"SELECT i.id FROM invoices i JOIN accounts a ON a.id = account_id WHERE a.email = 'a@test' ORDER BY reference LIMIT 5",
+			rehearsal.Fail, "no index helps.*an ordinary key reads 3.*the busiest key reads 600"},
+		{"SELECT count(DISTINCT reference) FROM invoices", rehearsal.Fail, "reads all of invoices.*no index"},
+		{"DELETE FROM agents WHERE id = $1", rehearsal.Fail, "invoices_agent_id_fkey has no index.*ON public.invoices (agent_id);"},
+		{"INSERT INTO visits (page) VALUES ($1)", rehearsal.Fail, "reads much of invoices in a trigger"},
+		{"SELECT note FROM invoices WHERE id = $1", rehearsal.Fail, `is rejected: column "note" does not exist`},
+		{"SELECT 1 FROM refunds", rehearsal.Fail, `relation "refunds" does not exist`},
+		{"SELEC 1", rehearsal.Fail, "SQLSTATE 42601"},
+		{"INSERT INTO orders (id) VALUES ($1) RETURNING id", rehearsal.Fail, `null value in column "state"`},
+		{"SELECT id FROM invoices WHERE account_id = $1 AND reference = $2", rehearsal.Fail, "the busiest key reads 90000 rows"},
+		{"SELECT 1 FROM invoices WHERE agent_id = $1 LIMIT 1", rehearsal.Fail, "reads 90000 rows.*for 0 rows"},
+		{"SELECT id FROM invoices WHERE created_at IS NULL", rehearsal.Fail, "WHERE created_at IS NULL;"},
+		{"SELECT id, state FROM invoices ORDER BY id LIMIT 20 OFFSET 80000", rehearsal.Fail, "that its OFFSET skips"},
+		{"SELECT id, count(*) OVER () FROM invoices ORDER BY id LIMIT 20", rehearsal.Fail, "for a window function"},
+		{"SELECT count(*) FROM invoices WHERE id % 2 = 0 LIMIT 1", rehearsal.Fail, "to count or aggregate them"},
+		{"SELECT DISTINCT ON (agent_id) id FROM invoices ORDER BY agent_id, id", rehearsal.Fail, "to find the distinct ones"},
+		{"SELECT 1 FROM invoices i JOIN accounts a ON a.id = account_id WHERE i.id = $1 OR a.email LIKE 'x'", rehearsal.Fail,
+			"an OR combines conditions on several tables"},
+
+		{"SELECT reference FROM invoices WHERE id = -1", rehearsal.Pass, ""},
+		{"SELECT id FROM accounts WHERE lower(email) LIKE '%test%'", rehearsal.Pass, ""},
+		{"SELECT * FROM invoices WHERE account_id = $1", rehearsal.Pass, "it returns or changes 60030 rows"},
+		{"SELECT count(*) FROM invoices WHERE state = 'open'", rehearsal.Pass, ""},
+		{"SELECT id FROM invoices WHERE state IN ('open')", rehearsal.Pass, ""},
+		{"SELECT max(created_at) FROM invoices WHERE state = $1", rehearsal.Pass, "for some states or patterns"},
+		{"SELECT * FROM invoices WHERE id > 5 ORDER BY id LIMIT 100", rehearsal.Pass, ""},
+		{"SELECT * FROM invoices ORDER BY id DESC LIMIT $1 OFFSET $2", rehearsal.Pass, "whose OFFSET may be large"},
+		{"DELETE FROM accounts WHERE id = $1", rehearsal.Pass, ""},
+		{"INSERT INTO accounts VALUES (1, 'a@test'), (2, 'b@test')", rehearsal.Pass, ""},
+		{"SELECT id, state FROM invoices WHERE reference = 'x' AND agent_id = 2", rehearsal.Pass, "no worse than"},
+		{"-- foreshadow: repeated for each row of: SELECT id FROM invoices LIMIT 9\nSELECT * FROM accounts WHERE id = $1",
+			rehearsal.Pass, "repeated for each row of SELECT id FROM invoices LIMIT $1"},
+
+		{"select id from invoices where upper(reference) = 'X'", omitted, ""},
+		{"DELETE FROM invoices", omitted, ""},
+		{"DELETE FROM accounts WHERE 1=1", omitted, ""},
+		{"SELECT setval(pg_get_serial_sequence($1, $2), max(id)) FROM visits", omitted, ""},
+		{"TRUNCATE invoices", omitted, ""},
+		{"SELECT relname FROM pg_class", omitted, ""},
+		{"SELECT * FROM fixtures", omitted, ""},
+		{"CREATE TEMP TABLE fixtures (id int)", omitted, ""},
+	}
+	var file string
+	var lines []int
+	for _, c := range cases {
+		file += c.sql + ";\n"
+		lines = append(lines, strings.Count(file, "\n"))
+	}
+
+	p := judgeFile(t, "CREATE TABLE orders (id bigint PRIMARY KEY, state text NOT NULL); GRANT ALL ON orders TO web", file,
+		production...)
+	if p.Verdict != rehearsal.Fail || !strings.Contains(p.Reason, "18 new statements are affected") {
+		t.Errorf("verdict = %s: %s, want 18 failures", p.Verdict, p.Reason)
+	}
+	if stored, _ := json.Marshal(p); strings.Contains(string(stored), "secret") {
+		t.Errorf("the report has a value of the instance: %s", stored)
+	}
+
+	byLine := map[int]rehearsal.Query{}
+	for _, q := range p.Queries {
+		byLine[q.Line] = q
+	}
+	for i, c := range cases {
+		q := byLine[lines[i]]
+		detail := fmt.Sprintf("%s; %s; an ordinary key %v; the busiest key %v; %s", q.Cause, q.Notes, q.Ordinary, q.Busiest, q.Indexes)
+		if q.Verdict != c.verdict || !containsInOrder(detail, c.want) {
+			t.Errorf("%s: got %q with %q, want %q with %q", c.sql, q.Verdict, detail, c.verdict, c.want)
+		}
+	}
+
+	const wantStep = "it scans invoices.*\nan ordinary key reads 90000 rows.*\nfix: CREATE INDEX.*it reads 1 row in.*\nline 1, identifier "
+	if got := p.Steps[0].Detail; !containsInOrder(got, wantStep) {
+		t.Errorf("first step = %q, want %q", got, wantStep)
+	}
+}
+
+// containsInOrder reports whether a text has the parts of a pattern, which ".*" separates.
+func containsInOrder(text, pattern string) bool {
+	for part := range strings.SplitSeq(pattern, ".*") {
+		var found bool
+		if _, text, found = strings.Cut(text, part); !found {
+			return false
+		}
+	}
+	return true
+}
+
+func TestIndexesAreFoundForExpressionsExtremesAndRareStates(t *testing.T) {
+	t.Parallel()
+	const script = "ALTER TABLE invoices ADD data jsonb, ADD disputed bool, ADD channel text; UPDATE invoices SET " +
+		"data = jsonb_build_object('code', reference), disputed = id < 9, channel = CASE WHEN id % 50 = 0 THEN 'mail' ELSE 'web' END"
+	cases := []struct{ sql, want string }{
+		{"SELECT id FROM invoices WHERE data ->> 'code' = $1", "((data ->> 'code'::text));"},
+		{"SELECT id FROM invoices ORDER BY coalesce(agent_id, account_id) DESC LIMIT 5", "((COALESCE(agent_id, account_id)));"},
+		{"SELECT count(*) FROM invoices WHERE disputed IS TRUE", "(disputed) WHERE disputed IS TRUE;"},
+		{"SELECT max(created_at) FROM invoices WHERE account_id = $1", "(account_id, created_at);"},
+		{"SELECT count(*) FROM invoices WHERE channel = $1", "only for some states or patterns.*(channel);"},
+		{"SELECT id FROM invoices WHERE reference LIKE $1 LIMIT 5", "(reference text_pattern_ops);"},
+		{"SELECT id FROM invoices WHERE date(created_at) = $1 AND agent_id = $2", "(agent_id);"},
+	}
+	var file string
+	for _, c := range cases {
+		file += c.sql + ";\n"
+	}
+
+	p := judgeFile(t, script+"; ANALYZE invoices", file)
+	if stored, _ := json.Marshal(p); len(p.Queries) != len(cases) || strings.Contains(string(stored), "secret") {
+		t.Fatalf("report = %s, want %d findings and no value of the instance", stored, len(cases))
+	}
+	for _, q := range p.Queries {
+		c := cases[q.Line-1]
+		if got := fmt.Sprint(q.Notes, q.Indexes); q.Verdict != rehearsal.Fail || !containsInOrder(got, c.want) {
+			t.Errorf("%s: got %s with %s, want a failure with %s", c.sql, q.Verdict, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,354 @@
+package judge
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/dismiss"
+	"foreshadow/agent/rehearsal/queries"
+	"foreshadow/agent/rehearsal/workload"
+	"foreshadow/sql/lexer"
+	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/statement"
+)
+
+const (
+	workPerSecond = 2_500 // a statement without a rate is taken to run once a second
+	minWorkLimit  = 500
+	worseBy       = 2  // than its predecessor, or than with an index
+	maxAdvised    = 10 // statements for which indexes are built
+
+	actionMigrate   = "Add its migration to the test, or correct the statement."
+	actionPrivilege = "Test with a login that has this privilege."
+)
+
+var bySeverity = []string{rehearsal.Fail, rehearsal.Unknown, rehearsal.Pass}
+
+// LimitForRate returns the limit for a new statement that has a number of calls per second, or 0 if that is unknown.
+func LimitForRate(rate float64) queries.Limit {
+	work := max(minWorkLimit, int64(min(workPerSecond/cmp.Or(rate, 1), 1e15)))
+	return queries.Limit{Work: work, RowsPerBuffer: rowsPerBuffer, ExcessRows: 50, ExcessBuffers: 500}
+}
+
+// newStatement is the verdict on a statement that production does not run yet.
+type newStatement struct {
+	queries.Finding
+	measured *queries.Measurement
+	result   *queries.Result
+}
+
+// judgeNewStatements returns the failures first. Of the statements that differ only in their constants, it keeps the worst.
+func (r *Record) judgeNewStatements(result *queries.Result) []*newStatement {
+	var all []*newStatement
+	for _, m := range result.Measurements {
+		all = append(all, r.judgeNewStatement(result, m))
+	}
+	slices.SortStableFunc(all, func(a, b *newStatement) int {
+		return cmp.Or(slices.Index(bySeverity, a.Verdict)-slices.Index(bySeverity, b.Verdict), a.Line-b.Line)
+	})
+
+	isReported := map[string]bool{}
+	return slices.DeleteFunc(all, func(s *newStatement) bool {
+		isRepeated := isReported[s.measured.Fingerprint]
+		isReported[s.measured.Fingerprint] = true
+		return isRepeated
+	})
+}
+
+func (r *Record) judgeNewStatement(result *queries.Result, m *queries.Measurement) *newStatement {
+	s := &newStatement{measured: m, result: result}
+	s.Query = rehearsal.Query{Text: cmp.Or(m.Parsed.Text, lexer.Outline(m.SQL)), Line: m.Line, Verdict: rehearsal.Pass}
+	s.Names = difference.NamesIn(m.SQL)
+	// A finding is dismissed by its kind, so that an accepted scan still fails once its column is missing, and is still
+	// tested as load once production runs it.
+	s.Dismissal = dismiss.ID("error of " + s.Text)
+
+	denied := slices.IndexFunc(m.Tables, func(t workload.NamedTable) bool {
+		return result.Tables[t.OID] != nil && !result.Tables[t.OID].IsGranted
+	})
+	switch {
+	case m.Skipped != nil:
+		s.judgeRejection()
+	case denied >= 0:
+		name := m.Tables[denied].Name
+		s.object(rehearsal.Fail, "is rejected, because no role of the application has a privilege on "+name,
+			"Add a GRANT to the migration.")
+		s.Dismissal = dismiss.ID("privileges on " + name)
+	case m.Excessive() != nil:
+		s.judgeExcessiveCalls(m.Excessive()[0])
+	default:
+		s.judgeCalls(m.Costs[0])
+	}
+
+	if slices.Contains(r.Dismissed, s.Dismissal) && s.Verdict != rehearsal.Pass {
+		s.Notes = rehearsal.Notes{"it is dismissed, although it " + s.Cause}
+		s.object(rehearsal.Pass, "", "")
+	}
+	if s.Verdict == rehearsal.Pass {
+		s.Dismissal = ""
+	}
+	if parent, err := statement.Parse(m.RepeatedFor); err == nil && len(m.Parsed.Relations) > 0 {
+		s.Notes = append(s.Notes, "it is repeated for each row of "+rehearsal.OneLine(parent.Text)+"; consider one query for all")
+	}
+	if s.readsTooMuch() {
+		s.noteGrowth()
+		s.adviseOnIndexes()
+	}
+	return s
+}
+
+func (s *newStatement) object(verdict, cause, action string) {
+	s.Verdict = verdict
+	s.Cause = cause
+	s.Action = action
+}
+
+// judgeRejection decides on a statement that cannot be called.
+func (s *newStatement) judgeRejection() {
+	m := s.measured
+	rejected := m.Skipped.Rejected
+	if rejected == nil {
+		s.object(rehearsal.Unknown, "was not run: "+m.Skipped.Reason, "Check the statement by hand.")
+		if m.Skipped.Utility {
+			s.Verdict = rehearsal.Fail
+		}
+		return
+	}
+
+	s.object(rehearsal.Fail, "is rejected: "+Refusal(rejected), actionMigrate)
+	missing := slices.IndexFunc(m.Tables, func(t workload.NamedTable) bool { return t.OID == 0 })
+	switch {
+	case rejected.Code == sqlerr.UndefinedTable && missing >= 0:
+		s.Dismissal = queries.TableID(m.Tables[missing].Name)
+	case rejected.Code == sqlerr.SyntaxError:
+		s.Action = "Correct the statement."
+	case rejected.Code == sqlerr.InsufficientPrivilege:
+		s.object(rehearsal.Unknown, "was not run: "+Refusal(rejected), actionPrivilege)
+	case workload.IsTypeError(rejected.Code) && rejected.Code != sqlerr.UndefinedFunction && strings.Contains(m.SQL, "$"):
+		s.object(rehearsal.Unknown, "was not run: "+Refusal(rejected), "Give its parameters casts in the file.")
+	}
+}
+
+// judgeExcessiveCalls fails a statement unless a variant is cheap. Otherwise the verdict would rest on a guess.
+func (s *newStatement) judgeExcessiveCalls(costs queries.KeyCosts) {
+	s.recordCalls(costs)
+	m := s.measured
+	worst := costs.Worst()
+	old := cmp.Or(m.Predecessor, &queries.Measurement{})
+	isNoBetter := func(k queries.KeyCosts) bool { return worst.Work() <= worseBy*k.Worst().Work() }
+	lostColumn := old.Skipped != nil && old.Skipped.Rejected != nil && old.Skipped.Rejected.Code == sqlerr.UndefinedColumn
+
+	switch {
+	case slices.ContainsFunc(m.Costs, queries.KeyCosts.IsCheap):
+		s.Notes = append(s.Notes, "for some states or patterns, it "+m.Cause)
+		s.Unchecked = "whose work depends on a state or pattern that the file does not give"
+	case slices.ContainsFunc(old.Costs, isNoBetter), lostColumn: // the predecessor had the same search
+		s.Notes = append(s.Notes, "it "+m.Cause+", but is no worse than the statement that it replaces")
+	default:
+		s.object(rehearsal.Fail, m.Cause, "")
+		s.Notes.AddIf(len(old.Costs) > 0, "it does more than twice the work of the statement that it replaces")
+		s.Notes.AddIf(worst.TimedOut, "a call was canceled after %s", workload.ProbeTimeout)
+		s.Notes.AddIf(worst.IsDeduced, "the sampled rows are still referenced, so the scan is counted from the table's size")
+		s.Dismissal = workID(s.Text)
+	}
+}
+
+// judgeCalls decides on a statement that has no excessive variant.
+func (s *newStatement) judgeCalls(costs queries.KeyCosts) {
+	s.recordCalls(costs)
+	c := costs.Ordinary
+	if c.IsComplete() && costs.Busiest != nil && costs.Busiest.TimedOut {
+		c = costs.Busiest
+	}
+
+	switch {
+	case c.IsComplete():
+		s.judgeCheapCall(costs.Worst())
+	case !c.TimedOut:
+		s.judgeFailedCall(c)
+	case c.Work() <= c.Limit.Work:
+		s.object(rehearsal.Unknown, fmt.Sprintf("did not complete in %s", workload.ProbeTimeout),
+			"Check the statement by hand, or run the test again when the host is less busy.")
+	default:
+		s.Notes = append(s.Notes, fmt.Sprintf("it returns or changes about %d rows, and was canceled after %s", c.Rows,
+			workload.ProbeTimeout))
+	}
+}
+
+func (s *newStatement) readsTooMuch() bool {
+	return s.Verdict == rehearsal.Fail && s.Dismissal == workID(s.Text)
+}
+
+func workID(text string) string { return dismiss.ID("work of " + text) }
+
+func (s *newStatement) recordCalls(costs queries.KeyCosts) {
+	c := costs.Ordinary
+	s.Ordinary = sumReads(c)
+	if costs.Busiest != nil {
+		s.Busiest = sumReads(costs.Busiest)
+	}
+
+	ms := rehearsal.Milliseconds(c.Elapsed)
+	s.Calls = rehearsal.Statement{Calls: 1, Rows: c.Rows, P50: ms, P95: ms, P99: ms, Plan: workload.PlanText(c.Plan)}
+	if !c.IsComplete() {
+		s.Calls.Errors = 1
+	}
+	for _, n := range c.Plan.Nodes() { // also the tables behind views
+		s.Names[n.Relation] = true
+	}
+	delete(s.Names, "")
+}
+
+func sumReads(c *queries.Cost) *rehearsal.Work {
+	w := &rehearsal.Work{Rows: c.Rows}
+	for _, r := range c.Reads {
+		w.RowsRead += r.Rows
+		w.Buffers += r.Buffers
+	}
+	return w
+}
+
+// judgeFailedCall decides on a call that has raised an error. The values are guesses, so most errors prove nothing.
+func (s *newStatement) judgeFailedCall(c *queries.Cost) {
+	parsed := s.measured.Parsed
+	mayOmitColumn := c.Err.Code == notNullViolation && !slices.ContainsFunc(parsed.References, func(ref statement.Reference) bool {
+		return ref.Assigned && (ref.Column == c.Err.ColumnName || ref.Column == "")
+	})
+	isBrokenCode := strings.HasPrefix(c.Err.Code, "42") && c.Err.Where != "" // of a trigger or a function
+
+	switch {
+	case c.Err.Code == sqlerr.InsufficientPrivilege:
+		s.object(rehearsal.Unknown, "was not run: "+Refusal(c.Err), actionPrivilege)
+	case s.Line == 0, isBrokenCode, mayOmitColumn:
+		s.object(rehearsal.Fail, "fails: "+Refusal(c.Err), actionMigrate)
+	case s.mayScanLargeTable(c):
+		s.object(rehearsal.Unknown, "fails with the values that were chosen: "+Refusal(c.Err),
+			"Give it in the file with constants instead of the parameters that are not compared with a column.")
+	default:
+		s.Unchecked = "whose calls fail with the values that were chosen"
+	}
+}
+
+// mayScanLargeTable examines a failed call, which has no plan if the planner has raised the error.
+func (s *newStatement) mayScanLargeTable(c *queries.Cost) bool {
+	m := s.measured
+	isInsertOfValues := m.Parsed.Command == "INSERT" && len(m.Parsed.Relations) == 1
+	for _, t := range s.result.Tables {
+		isNamed := slices.ContainsFunc(m.Tables, func(named workload.NamedTable) bool { return named.OID == t.OID })
+		scans := func(n statement.Plan) bool {
+			return n.Type == "Seq Scan" && slices.Contains(t.Parts, n.Schema+"."+n.Relation)
+		}
+		if t.IsLarge() && (c.HasNode(scans) || c.Plan.Type == "" && isNamed && !isInsertOfValues) {
+			return true
+		}
+	}
+	return false
+}
+
+// judgeCheapCall prevents a pass that may be due to the rows that the instance lacks, or that the tester cannot see.
+func (s *newStatement) judgeCheapCall(c *queries.Cost) {
+	var lacking difference.Record
+	for _, oid := range slices.Sorted(maps.Keys(s.result.Tables)) {
+		t := s.result.Tables[oid]
+		if _, isRead := c.Reads[t]; isRead || s.Names[t.Name] {
+			lacking = append(lacking, t.Lacking...)
+		}
+	}
+	if !c.MayBeExcessive() {
+		lacking = lacking.Filter(func(d difference.Difference) bool {
+			return d.LacksAllRows() || d.Rows == 0 && d.FullRows >= queries.LargeTableRows
+		})
+	}
+	searches := c.Plan.Operation != "Insert" || len(s.measured.Tables) > 1
+	if len(lacking) > 0 && searches {
+		s.object(rehearsal.Unknown, "may read too much on complete tables: "+lacking.String(), lacking[0].Remedy())
+		s.Dismissal = workID(s.Text)
+		return
+	}
+
+	for _, named := range s.measured.Tables {
+		switch t := s.result.Tables[named.OID]; {
+		case !named.IsEmpty || !searches || t == nil:
+		case t.IsLarge():
+			s.object(rehearsal.Unknown, "was not judged, because the test's role sees no rows of "+t.Name,
+				"Test with a login to which no row-level security applies.")
+		default:
+			s.Unchecked = "on tables without rows"
+		}
+	}
+	isOffset := func(p statement.Parameter) bool { return p.Place == statement.Offset }
+	switch {
+	case s.Unchecked != "" || c.Work() == 0:
+	case c.Rows == 0 && s.measured.Guessed:
+		s.Unchecked = "that find no rows with guessed values"
+	case c.Rows > 1 && slices.ContainsFunc(s.measured.Parsed.Parameters, isOffset):
+		s.Unchecked = "whose OFFSET may be large"
+	}
+	s.Notes.AddIf(c.Rows >= queries.LargeTableRows, "it returns or changes %d rows", c.Rows)
+}
+
+// NeedsIndexes returns the first statements that fail because they read too much.
+func (r *Record) NeedsIndexes(result *queries.Result) (selected []*queries.Measurement) {
+	for _, s := range r.judgeNewStatements(result) {
+		if s.readsTooMuch() && len(selected) < maxAdvised {
+			selected = append(selected, s.measured)
+		}
+	}
+	return selected
+}
+
+// noteGrowth assumes that the work is proportional to the rows of the costliest table.
+func (s *newStatement) noteGrowth() {
+	c := s.measured.Excessive()[0].Worst()
+	t := c.LargeTables()[0]
+	var rows float64
+	for _, part := range t.Parts {
+		rows += s.result.RowsToday[part]
+	}
+
+	isAcceptable := rows < queries.LargeTableRows || float64(c.Work())*rows <= float64(c.Limit.Work*t.Rows)
+	s.Notes.AddIf(rows > 0 && isAcceptable && !c.TimedOut, "it is probably acceptable today, when %s has %.0f rows, "+
+		"but not with the %d rows at the horizon", t.Name, rows, t.Rows)
+}
+
+// adviseOnIndexes recommends the indexes that the planner has chosen, if they help.
+func (s *newStatement) adviseOnIndexes() {
+	trial := s.measured.Trial
+	if trial == nil {
+		s.Action = "Correct the other statements first; indexes are tried for " + count(maxAdvised, "statement") + "."
+		return
+	}
+
+	before := s.measured.Excessive()[0].Worst()
+	after := trial.Costs.Worst()
+	helps := trial.Used != nil && (!trial.Costs.IsExcessive() || worseBy*after.Work() <= before.Work())
+	if helps {
+		s.Indexes = trial.Used
+		s.IndexBytes = trial.Bytes
+		s.Indexed = sumReads(after)
+	}
+
+	hasPattern := before.HasNode(func(n statement.Plan) bool {
+		conditions, _ := n.Terms()
+		return slices.ContainsFunc(conditions, func(t statement.Term) bool { return t.Place == statement.Pattern })
+	})
+	s.Notes.AddIf(trial.IsOtherVariant, "the index helps only for some states or patterns")
+	s.Notes.AddIf(hasPattern && !helps && !s.result.HasTrigrams, "a trigram index may help, but needs the extension pg_trgm")
+
+	s.Action = "Rewrite the statement so that it reads fewer rows, unless only a test sends it."
+	switch {
+	case trial.Tried == 0:
+		s.Notes = append(s.Notes, "no index was found that could help")
+	case !helps:
+		s.Notes = append(s.Notes, fmt.Sprintf("no index helps (%d tried)", trial.Tried))
+	case trial.Costs.IsExcessive():
+		s.Notes = append(s.Notes, "the index helps, but not enough")
+	default:
+		s.Action = "Add the index in the report."
+	}
+}
