@@ -20,7 +20,8 @@ const PhaseQuery = "query"
 // storedQueries limits the new statements in a report. Those that pass come last.
 const storedQueries = 1000
 
-// addNewStatements judges the statements that production does not run yet, and adds their calls.
+// addNewStatements judges the statements that production does not run yet, and adds their calls. Their lines come first
+// after the steps of the change, so that a finding can refer to one.
 func (p *report) addNewStatements() {
 	if p.NewStatements == nil {
 		return
@@ -32,6 +33,7 @@ func (p *report) addNewStatements() {
 	p.NewStatements = &judged
 
 	all := judged.Findings
+	p.lines = listNewStatements(all)
 	for _, f := range all[:min(len(all), storedQueries)] {
 		if f.Unchecked != "" {
 			f.Notes = append(slices.Clone(f.Notes), "it is one of the unchecked statements "+f.Unchecked)
@@ -55,17 +57,15 @@ func checkNewStatements(j *judgment) (found findings) {
 	byVerdict := map[string][]queries.Finding{}
 	unchecked := map[string][]int{} // lines by reason
 	for _, f := range all {
-		if f.Verdict != rehearsal.Pass || len(f.Notes) > 0 {
-			byVerdict[f.Verdict] = append(byVerdict[f.Verdict], f)
-		}
+		byVerdict[f.Verdict] = append(byVerdict[f.Verdict], f)
 		if f.Unchecked != "" {
 			unchecked[f.Unchecked] = append(unchecked[f.Unchecked], f.Line)
 		}
 	}
-	for _, verdict := range bySeverity {
-		found.add(listNewStatements(byVerdict[verdict])...)
-		if verdict != rehearsal.Pass && len(byVerdict[verdict]) > 0 {
-			found.add(objectToNewStatements(byVerdict[verdict]))
+	for _, verdict := range []string{rehearsal.Fail, rehearsal.Unknown} {
+		line := slices.IndexFunc(listNewStatements(all), func(s rehearsal.Step) bool { return s.Verdict == verdict })
+		if line >= 0 {
+			found.add(objectToNewStatements(byVerdict[verdict]).at(len(j.Steps) + line))
 		}
 	}
 
@@ -125,18 +125,27 @@ func objectToNewStatements(all []queries.Finding) finding {
 	return o
 }
 
-func listNewStatements(all []queries.Finding) (found findings) {
-	for _, f := range all[:min(len(all), listedStatements)] {
-		if f.Line == 0 {
-			found.list(PhaseStatement, rehearsal.OneLine(f.Text), f.Verdict, describeQuery(f.Query).String())
-		} else {
-			found.list(PhaseQuery, rehearsal.OneLine(f.Text), f.Verdict, strings.Join(describeQuery(f.Query), "\n"))
+// listNewStatements lists the first statements of each verdict. One that passes is listed only if it has a note.
+func listNewStatements(all []queries.Finding) (lines []rehearsal.Step) {
+	for _, verdict := range bySeverity {
+		some := slices.DeleteFunc(slices.Clone(all), func(f queries.Finding) bool {
+			return f.Verdict != verdict || verdict == rehearsal.Pass && len(f.Notes) == 0
+		})
+		for _, f := range some[:min(len(some), listedStatements)] {
+			line := rehearsal.NewCheck(PhaseQuery, verdict, strings.Join(describeQuery(f.Query), "\n"))
+			if f.Line == 0 {
+				line = rehearsal.NewCheck(PhaseStatement, verdict, describeQuery(f.Query).String())
+			}
+			line.Text = rehearsal.OneLine(f.Text)
+			lines = append(lines, line)
+		}
+		if more := len(some) - listedStatements; more > 0 {
+			line := rehearsal.NewCheck(PhaseQuery, verdict, "see --format json, or foreshadow.rehearsal_queries")
+			line.Text = fmt.Sprint(more, " more")
+			lines = append(lines, line)
 		}
 	}
-	if more := len(all) - listedStatements; more > 0 {
-		found.list(PhaseQuery, fmt.Sprint(more, " more"), all[0].Verdict, "see --format json, or foreshadow.rehearsal_queries")
-	}
-	return found
+	return lines
 }
 
 // describeQuery returns the cause, the evidence and the fix.

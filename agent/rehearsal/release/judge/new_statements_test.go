@@ -190,3 +190,20 @@ func TestIndexesAreTriedForTheFirstDistinctFailures(t *testing.T) {
 		t.Errorf("lines = %s, want %s", got, want)
 	}
 }
+
+func TestFindingOnANewStatementRefersToItsLine(t *testing.T) {
+	t.Parallel()
+	s := newSearch(t)
+	s.scan()
+	s.record.NewStatements.Measurements = append(s.record.NewStatements.Measurements, &queries.Measurement{
+		Statement: queries.Statement{SQL: "CALL p()", Line: 2}, Fingerprint: "other",
+		Example: workload.Example{Skipped: &workload.Skipped{}}})
+
+	got := Decide(*s.record, limits)
+	for i, want := range []string{fail, unknown} {
+		f := got.Findings[i]
+		if f.Step == 0 || got.Steps[f.Step-1].Phase != PhaseQuery || got.Steps[f.Step-1].Verdict != want {
+			t.Errorf("finding = %+v with steps %+v, want the statement whose verdict is %s", f, got.Steps, want)
+		}
+	}
+}
