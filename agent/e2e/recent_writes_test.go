@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"foreshadow/sql/quote"
@@ -77,5 +78,54 @@ func TestNewConstraintsAreCheckedOnRecentWrites(t *testing.T) {
 	} {
 		d.wantOutput(t, c.login, "TEST RELEASE "+quote.Standard(trigger)+" ON "+c.instance+" WITH (duration = '1 ms', "+
 			"max_block = '1 min', only_statements = on, statements = '1/h: UPDATE jobs SET state = $1 WHERE id = $2')", c.want)
+	}
+}
+
+// Each room is booked for one day after another.
+const bookingsSQL = `CREATE EXTENSION btree_gist;
+CREATE TABLE bookings (id serial PRIMARY KEY, room int NOT NULL, starts timestamptz NOT NULL, ends timestamptz NOT NULL,
+  state text NOT NULL);
+INSERT INTO bookings (room, starts, ends, state)
+  SELECT i % 4, date '2030-01-01' + i / 4, date '2030-01-02' + i / 4, 'paid' FROM generate_series(1, 100) i;
+ALTER TABLE bookings OWNER TO analyst`
+
+// bookingSteps are transactions. A new booking overlaps an old one until it is moved, and is paid afterward.
+var bookingSteps = []string{
+	"INSERT INTO bookings (room, starts, ends, state) VALUES (1, '2030-01-03 12:00', '2030-01-03 13:00', 'held')",
+	"UPDATE bookings SET starts = date '2031-01-01' + id, ends = date '2031-01-02' + id WHERE state = 'held'",
+	"UPDATE bookings SET state = 'paid' WHERE state = 'held'",
+}
+
+func TestExclusionConstraintsAreCheckedOnRowsAndRecentWrites(t *testing.T) {
+	t.Parallel()
+	d := startDev(t, "", "--init", "testdata/ci.setup.sql")
+	primary := d.onPrimary(t)
+	run := func(sql string, rows string) {
+		if _, err := primary.Exec(t.Context(), sql); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, rows+" captured bookings", func() bool {
+			got, _ := d.psql(t, "analyst", "shop", "-At", "-c", "SELECT count(*) FROM bookings WHERE state = 'paid'")
+			return got == rows
+		})
+	}
+	run(bookingsSQL, "100")
+	run(strings.Repeat("BEGIN;"+strings.Join(bookingSteps, "; COMMIT; BEGIN;")+"; COMMIT;", 20), "120")
+	d.decide(t, "CREATE PREDICTIVE INSTANCE weekly")
+	d.decide(t, "GRANT TEST ON PREDICTIVE INSTANCE weekly TO analyst")
+
+	const byRoom = "(room WITH =, tstzrange(starts, ends) WITH &&)"
+	const rejects = "fail: a new constraint rejects what the application writes"
+	for _, c := range []struct{ constraint, verdict, want string }{
+		{byRoom + " WHERE (state = 'paid')", "pass:", "1 constraint on today's rows; 1 constraint on the writes since"},
+		{byRoom, rejects, "written (20 since"},
+		{"(room WITH =, starts WITH =)", "pass:", "1 constraint on the writes since"},
+		{"(tstzrange(starts, ends) WITH &&) WHERE (room = 2)", "pass:", "1 constraint on the writes since"},
+		{"(tstzrange(starts, ends) WITH &&)", "fail: the migration fails on today's rows", "captured rows"},
+		{"(id WITH =, room WITH <>)", "pass:", "on today's rows and recent writes, because the agent cannot evaluate it"},
+	} {
+		change := quote.Standard("ALTER TABLE bookings ADD EXCLUDE USING gist " + c.constraint)
+		d.wantOutput(t, "analyst", "TEST RELEASE "+change+" ON weekly WITH (duration = '1 ms', max_block = '1 min', "+
+			"only_statements = on, statements = '1/h: SELECT state FROM bookings WHERE id = $1')", c.verdict, c.want)
 	}
 }

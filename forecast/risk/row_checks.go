@@ -20,6 +20,7 @@ type RowCheck struct {
 
 	where     string // a WHERE clause for the violating rows, or for those whose key must be unique; "" if it is unknown
 	key       string // the expressions of a unique key
+	overlap   string // a range; if it is set, rows with the same key conflict only if their ranges overlap
 	onlyNulls bool   // the result does not depend on the types of the columns
 }
 
@@ -36,21 +37,33 @@ func (c RowCheck) Search(ctx context.Context, read RowReader) (violated, known b
 	}
 
 	query := "SELECT 1 FROM " + c.Table.quoted() + c.where
-	if c.key != "" {
+	if c.overlap != "" {
+		query = "SELECT 1 FROM (SELECT " + c.conflicts() + " AS conflicts FROM " + c.Table.quoted() + c.where + ") s WHERE conflicts"
+	} else if c.key != "" {
 		query += " GROUP BY " + c.key + " HAVING count(*) > 1"
 	}
 	rows, err := read(ctx, query+" LIMIT 1", 1)
 	return rows != "", err == nil
 }
 
+// conflicts returns a window expression that selects enough rows for the others to satisfy a key. In sorted order, a range
+// that does not overlap the next one overlaps no later one.
+func (c RowCheck) conflicts() string {
+	if c.overlap == "" {
+		return "row_number() OVER (PARTITION BY " + c.key + " ORDER BY tableoid, ctid) > 1"
+	}
+	return quote.Fill("{range} && lead({range}) OVER (PARTITION BY {key} ORDER BY {range})",
+		quote.Fields{"range": c.overlap, "key": c.key})
+}
+
 // Removal returns a query that deletes the violating rows. Its result is their number and the table's previous row count.
-// Of the rows with one key, it keeps the first.
+// Of the rows that conflict with each other, it keeps at least one.
 func (c RowCheck) Removal() string {
 	where := c.where
 	if c.key != "" {
 		where = quote.Fill(` WHERE (tableoid, ctid) IN (SELECT tableoid, ctid FROM (SELECT tableoid, ctid,
-			row_number() OVER (PARTITION BY {key} ORDER BY tableoid, ctid) AS n FROM {table}{where}) s WHERE n > 1)`,
-			quote.Fields{"table": c.Table.quoted(), "where": where, "key": c.key})
+			{conflicts} AS conflicts FROM {table}{where}) s WHERE conflicts)`,
+			quote.Fields{"table": c.Table.quoted(), "where": where, "conflicts": c.conflicts()})
 	}
 	return quote.Fill(`WITH removed AS (DELETE FROM {table}{where} RETURNING 1)
 		SELECT count(*), (SELECT count(*) FROM {table}) FROM removed`, quote.Fields{"table": c.Table.quoted(), "where": where})
@@ -73,13 +86,7 @@ func (s *Script) RowChecks(c *Catalog) []RowCheck {
 		f.recordChanges(st)
 
 		if n := st.node.GetIndexStmt(); n.GetUnique() {
-			terms := collect(n.IndexParams, func(p *pg.Node) string {
-				if e := p.GetIndexElem().Expr; e != nil {
-					return "(" + expression(e) + ")"
-				}
-				return quote.Ident(p.GetIndexElem().Name)
-			})
-			check := uniqueCheck(terms, n.NullsNotDistinct)
+			check := uniqueCheck(collect(n.IndexParams, indexTerm), n.NullsNotDistinct)
 			if n.WhereClause != nil {
 				check.where += " AND (" + expression(n.WhereClause) + ")"
 			}
@@ -146,6 +153,9 @@ func (f *checkFinder) addSubcommand(st *statement, r *Relation, cmd *pg.AlterTab
 	}
 
 	switch keys := pgquery.Strings(con.GetKeys()); {
+	case con.GetContype() == pg.ConstrType_CONSTR_EXCLUSION:
+		f.addCheck(st, r, exclusionOf(con).check())
+		return
 	case len(keys) > 0:
 		f.addCheck(st, r, uniqueCheck(collect(keys, quote.Ident), con.NullsNotDistinct))
 		if st.newer.overlaps {
@@ -167,7 +177,7 @@ func (f *checkFinder) addCheck(st *statement, r *Relation, check RowCheck) {
 		return
 	}
 
-	names := words(r.quoted()+check.where+" "+check.key, 1)
+	names := words(r.quoted()+check.where+" "+check.key+" "+check.overlap, 1)
 	for _, table := range f.catalog.Relations {
 		columns := f.changed[table]
 		if !check.onlyNulls {

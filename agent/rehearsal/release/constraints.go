@@ -184,6 +184,7 @@ func (c constraintChecker) checkLogged(ctx context.Context) error {
 	var definitions []string
 	for i, s := range t.Steps {
 		for _, k := range s.Facts.Constraints {
+			k = c.withExclusionColumns(k)
 			origin := originOfValues(t.Steps, i, k)
 			if origin == onlyDefaults && k.Kind != facts.NotNull {
 				continue
@@ -214,6 +215,25 @@ func (c constraintChecker) checkLogged(ctx context.Context) error {
 			}
 		}
 	})
+}
+
+// withExclusionColumns adds the columns in the expressions and the predicate of an exclusion constraint, which the log
+// omits. The captured rows lack the values of a new or changed one, as they do for a renamed one.
+func (c constraintChecker) withExclusionColumns(k facts.Constraint) facts.Constraint {
+	exclusion := risk.ParseExclusion(k.Definition)
+	if exclusion == nil {
+		return k
+	}
+
+	k.Columns = slices.Clone(k.Columns)
+	for _, name := range exclusion.Columns {
+		isColumn := func(o catalog.Object) bool { return o.Kind == "column" && o.Table == k.Table && o.Column == name }
+		isKept := slices.ContainsFunc(c.t.Schema.Before, isColumn) && !slices.ContainsFunc(c.t.Schema.Removed, isColumn)
+		if !slices.Contains(k.ColumnNames(), name) {
+			k.Columns = append(k.Columns, facts.Column{Name: name, IsRenamed: !isKept})
+		}
+	}
+	return k
 }
 
 // checkUnlogged makes the checks that the catalog does not show: those of the step that has failed, and that of a new

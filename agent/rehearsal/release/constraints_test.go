@@ -3,7 +3,6 @@ package release
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -28,32 +27,36 @@ func (capturedServer) Assess(context.Context, string, string, string, time.Durat
 	return nil, nil
 }
 
+// applied is in the reason if the migration itself was accepted.
+const applied = "nothing is known of how production uses it"
+
+// newCapturedRunner prepares the captured rows and the instance, each with its own script.
+func newCapturedRunner(t *testing.T, primarySQL, instanceSQL string) *rehearsal.Runner {
+	t.Helper()
+	primary := pgtest.Start(t)
+	primary.Exec(t, "postgres", primarySQL)
+	captured := capturedServer{primary.Conn(t, "postgres")}
+
+	instance := newTestInstance(t)
+	instance.Run("next", instanceSQL)
+	r := newTestRunner(t, instance)
+	r.Captured = func() rehearsal.Captured { return captured }
+	return r
+}
+
 const membersSQL = `SET search_path = public;
 CREATE TABLE members (id int PRIMARY KEY, email text, age int, sponsor int, city text, note text);
 INSERT INTO members SELECT i, 'm' || i, 30, 1, 'c' || i, NULL FROM generate_series(1, 100) i;`
 
 func TestConstraintsAreJudgedOnCapturedRows(t *testing.T) {
 	t.Parallel()
-	primary := pgtest.Start(t)
-	primary.Exec(t, "postgres", membersSQL+"UPDATE members SET city = 'c1' WHERE id = 2")
-	captured := capturedServer{primary.Conn(t, "postgres")}
-
-	instance := newTestInstance(t)
-	instance.Run("next", membersSQL+`ALTER TABLE members OWNER TO foreshadow_approver;
+	r := newCapturedRunner(t, membersSQL+"UPDATE members SET city = 'c1' WHERE id = 2",
+		membersSQL+`ALTER TABLE members OWNER TO foreshadow_approver;
 		INSERT INTO members VALUES (101, 'M1', 30, 1), (102, NULL, 30, 1), (103, 'x', -1, 1), (104, 'y', 30, 999);
 		ALTER TABLE members ADD CONSTRAINT born CHECK (age >= 0) NOT VALID;
 		CREATE TABLE visits (member int REFERENCES members); INSERT INTO visits VALUES (101);
 		CREATE FUNCTION fill() RETURNS void LANGUAGE sql AS $$UPDATE members SET note = 'none'$$`)
-	r, err := rehearsal.New(rehearsal.Options{Dir: filepath.Join(pgtest.Dir(t), "reports"), Instances: instance,
-		Captured: func() rehearsal.Captured { return captured },
-		Source: func(string) (rehearsal.Source, error) {
-			return rehearsal.Source{SystemID: "1", Predictor: noLoad{}}, nil
-		}})
-	if err != nil {
-		t.Fatal(err)
-	}
 
-	const applied = "nothing is known of how production uses it" // the migration itself was accepted
 	const byEmail = "CREATE UNIQUE INDEX ON members (lower(email)) WHERE id > 0"
 	const byCity = "ALTER TABLE members ADD UNIQUE (city)"
 	for _, c := range []struct{ name, script, verdict, reason, detail string }{
@@ -103,6 +106,120 @@ func TestConstraintsAreJudgedOnCapturedRows(t *testing.T) {
 		first := run("", 1, "today's rows satisfy")
 		run(first.FindStep(rehearsal.PhaseRepeat).Text, 0, applied)
 	})
+}
+
+// Each room is booked for one day after another. Booking 0 is canceled, and overlaps all those of room 1.
+const bookingsSQL = `SET search_path = public; CREATE EXTENSION btree_gist;
+CREATE TABLE bookings (id int PRIMARY KEY, room int, starts timestamptz, ends timestamptz, canceled bool);
+INSERT INTO bookings SELECT i, i % 4, date '2030-01-01' + i / 4, date '2030-01-02' + i / 4, false FROM generate_series(1, 100) i;
+INSERT INTO bookings VALUES (0, 1, '2030-01-01', '2031-01-01', true);`
+
+func TestExclusionConstraintsAreJudgedOnCapturedRows(t *testing.T) {
+	t.Parallel()
+	r := newCapturedRunner(t, bookingsSQL+"UPDATE bookings SET ends = ends + '1 h' WHERE id = 2",
+		bookingsSQL+`ALTER TABLE bookings OWNER TO foreshadow_approver;
+		INSERT INTO bookings VALUES (101, 3, '2029-01-01', '2031-01-01', false)`)
+
+	const exclude = "ALTER TABLE bookings ADD EXCLUDE USING gist (room WITH =, tstzrange(starts, ends) WITH &&) "
+	const valid = exclude + "WHERE (NOT canceled AND room <> 2)"
+	for _, c := range []struct{ name, script, verdict, reason, detail string }{
+		{"only the instance violates", valid, rehearsal.Unknown, applied, "1 rows were removed"},
+		{"only the primary violates", exclude + "WHERE (room = 2)", rehearsal.Fail, "captured rows of public.bookings", ""},
+		{"both violate", exclude, rehearsal.Fail, "captured rows of public.bookings", ""},
+		{"the migration corrects the rows", "UPDATE bookings SET ends = starts + '1 h';" + exclude + "WHERE (room = 2)",
+			rehearsal.Unknown, applied, ""},
+		{"other operator", "ALTER TABLE bookings ADD EXCLUDE USING gist (room WITH =, canceled WITH <>)",
+			rehearsal.Fail, "23P01", ""},
+	} {
+		got, err := Run(t.Context(), r, Request{Instance: "next", User: "ci", Script: c.script})
+		if err != nil {
+			t.Fatal(err)
+		}
+		details := fmt.Sprint(got.Details())
+		if got.Verdict != c.verdict || !strings.Contains(got.Reason, c.reason) || !strings.Contains(details, c.detail) {
+			t.Errorf("%s: got %s: %s %s; want %s: %s [%s]", c.name, got.Verdict, got.Reason, details, c.verdict, c.reason, c.detail)
+		}
+	}
+
+	run := func(expected string, status int, reason string) *rehearsal.Report {
+		test, err := StartCommand(t.Context(), r, Request{Instance: "next", User: "ci", Authorize: allowTest,
+			Params: map[string]string{"expected_ddl": expected}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer test.Close()
+		dialCommand(t, test).run(valid)
+		return finishCommand(t, test, status, rehearsal.Unknown, reason)
+	}
+	run(run("", 1, "today's rows satisfy").FindStep(rehearsal.PhaseRepeat).Text, 0, applied)
+}
+
+// The rows include NULL, empty and unbounded ranges.
+const randomSlotsSQL = `TRUNCATE slots; SELECT setseed(%d / 100.0);
+INSERT INTO slots SELECT nullif(floor(random() * 4), 0), day, day + nullif(floor(random() * 6)::int, 5), random() < 0.7
+  FROM (SELECT date '2030-01-01' + floor(random() * 20)::int AS day FROM generate_series(1, 2 + %[1]d %% 9)) days`
+
+func TestExclusionChecksAgreeWithTheServer(t *testing.T) {
+	t.Parallel()
+	conn := pgtest.Start(t).Conn(t, "postgres")
+	run := func(sql string) {
+		if _, err := conn.Exec(t.Context(), sql); err != nil {
+			t.Fatalf("%s: %v", sql, err)
+		}
+	}
+	read := func(ctx context.Context, sql string, _ int) (string, error) {
+		return capturedServer{conn}.ReadRows(ctx, "", "", sql, 0)
+	}
+	run(`SET search_path = public; CREATE EXTENSION btree_gist; CREATE TABLE slots (room int, starts date, ends date,
+		active bool, during daterange GENERATED ALWAYS AS (daterange(starts, ends)) STORED)`)
+
+	for constraint, isSupported := range map[string]bool{
+		"(room WITH =, during WITH &&)":                                true,
+		"(daterange(starts, ends, '[]') WITH &&, room WITH =)":         true,
+		"(tsrange(starts, ends, '(]') WITH &&) WHERE (active)":         true,
+		"(room WITH =, (ends - starts) WITH =) WHERE (active)":         true,
+		"(room WITH <>, during WITH &&)":                               false,
+		"(int4range(room, room, '[]') WITH &&, during WITH &&)":        false,
+		"(datemultirange(during) WITH &&)":                             false,
+		"(box(point(room, room), point(room, ends - starts)) WITH &&)": false,
+	} {
+		sql := "ALTER TABLE slots ADD EXCLUDE USING gist " + constraint
+		check := rowCheckOf(t, conn, sql)
+		outcomes := map[bool]bool{}
+		for seed := range 40 {
+			run(fmt.Sprintf(randomSlotsSQL, seed))
+			violated, known := check.Search(t.Context(), read)
+			if known != isSupported {
+				t.Fatalf("%s: known = %t, want %t", constraint, known, isSupported)
+			}
+			if !known {
+				break
+			}
+
+			outcomes[violated] = true
+			_, err := conn.Exec(t.Context(), "BEGIN;"+sql)
+			if violated != (err != nil) {
+				t.Errorf("%s with seed %d: violated = %t, but the server returns %v", constraint, seed, violated, err)
+			}
+			run("ROLLBACK; BEGIN;" + check.Removal() + ";" + sql + "; ROLLBACK")
+		}
+		if isSupported && len(outcomes) != 2 {
+			t.Errorf("%s: outcomes = %v, want both", constraint, outcomes)
+		}
+	}
+}
+
+func rowCheckOf(t *testing.T, conn *pgx.Conn, sql string) risk.RowCheck {
+	t.Helper()
+	script, err := risk.Parse(sql)
+	if err != nil {
+		t.Fatal(err)
+	}
+	described, err := readCatalog(t.Context(), script, conn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return script.RowChecks(described)[0]
 }
 
 const staysSQL = `SET search_path = public;

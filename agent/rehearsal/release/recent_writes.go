@@ -12,6 +12,7 @@ import (
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/rehearsal/release/facts"
 	"foreshadow/agent/rehearsal/release/judge"
+	"foreshadow/forecast/risk"
 	"foreshadow/sql/quote"
 )
 
@@ -65,6 +66,8 @@ func (c constraintChecker) checkRecentWrites(ctx context.Context, k facts.Constr
 	isExcluded := func(d difference.Difference) bool {
 		return d.Kind == difference.Excluded && (d.Column == "" || slices.Contains(k.ColumnNames(), d.Column))
 	}
+	query := recentWritesQuery{Constraint: k, exclusion: risk.ParseExclusion(k.Definition), key: c.primaryKey(k.Table),
+		keepsRows: origin != updatedValues}
 	switch {
 	case k.HasOnlyNewColumns(): // the running version cannot write them
 		return w
@@ -74,12 +77,12 @@ func (c constraintChecker) checkRecentWrites(ctx context.Context, k facts.Constr
 	case slices.ContainsFunc(c.t.Differences.On(k.Table), isExcluded):
 		w.Outcome = judge.Outcome{State: judge.Unchecked, Reason: "its values are excluded from capture"}
 		return w
-	case k.Kind == facts.Other:
+	case k.Kind == facts.Other && query.exclusion == nil:
 		w.Outcome = unsupported
 		return w
 	}
 
-	w, err := c.countViolations(ctx, recentWritesQuery{Constraint: k, key: c.primaryKey(k.Table), keepsRows: origin != updatedValues})
+	w, err := c.countViolations(ctx, query)
 	switch {
 	case err != nil:
 		w.Outcome = outcomeOfError(err)

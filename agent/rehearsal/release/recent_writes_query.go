@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"foreshadow/agent/rehearsal/release/facts"
+	"foreshadow/forecast/risk"
 	"foreshadow/sql/quote"
 )
 
@@ -19,9 +20,10 @@ const (
 // recentWritesQuery builds the queries that check a constraint on the captured history.
 type recentWritesQuery struct {
 	facts.Constraint
-	key       []string // the table's primary key
-	keepsRows bool     // the migration does not correct the rows that violate it
-	since     string   // the result of recentStartQuery, as a literal
+	exclusion *risk.Exclusion // nil for other kinds
+	key       []string        // the table's primary key
+	keepsRows bool            // the migration does not correct the rows that violate it
+	since     string          // the result of recentStartQuery, as a literal
 }
 
 // recentStartQuery returns the query of sql/recent_start.sql for a table's newest versions.
@@ -65,6 +67,10 @@ func (q recentWritesQuery) writes() string {
 		return q.duplicates()
 	case facts.ForeignKey:
 		return q.orphans()
+	case facts.Other:
+		q.Expression = strings.Join(q.exclusion.Keys, ", ")
+		q.Predicate = q.exclusion.Predicate
+		return q.duplicates()
 	}
 
 	committed := quote.Fill(sqlFile("recent_rows"), quote.Fields{"expression": q.Expression, "keeps_rows": q.keepsRows})
@@ -83,8 +89,15 @@ func (q recentWritesQuery) duplicates() string {
 	if !q.NullsAreEqual {
 		condition += " AND (" + q.Expression + ") IS NOT NULL"
 	}
-	return quote.Fill(sqlFile("recent_duplicates"), quote.Fields{"table": quotedTable(q.Table), "columns": q.columns(),
-		"expression": q.Expression, "condition": condition, "since": q.since})
+
+	versions := quote.Fill(sqlFile("recent_versions"), quote.Fields{"table": quotedTable(q.Table), "columns": q.columns(),
+		"since": q.since})
+	if q.exclusion != nil && q.exclusion.Range != "" {
+		return quote.Fill(sqlFile("recent_overlaps"), quote.Fields{"versions": versions, "expression": q.Expression,
+			"condition": condition, "range": q.exclusion.Range})
+	}
+	return quote.Fill(sqlFile("recent_duplicates"), quote.Fields{"versions": versions, "expression": q.Expression,
+		"condition": condition})
 }
 
 func (q recentWritesQuery) orphans() string {

@@ -2,7 +2,4 @@
 SELECT valid_from AS written_at, foreshadow_is_new AND {condition} AND valid_from < max(coalesce(valid_to, '9999-01-01'))
          OVER (PARTITION BY {condition}, {expression} ORDER BY valid_from, foreshadow_is_new
                ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS violates
-  FROM (SELECT {columns}, valid_from, valid_to, foreshadow_is_new FROM recent
-        UNION ALL
-        SELECT {columns}, valid_from, valid_to, false FROM {table} VERSIONS BETWEEN MINVALUE AND MAXVALUE
-         WHERE valid_from <= {since} AND valid_to IS NULL) versions
+  FROM ({versions}) versions
