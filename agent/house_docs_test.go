@@ -18,14 +18,15 @@ import (
 var foreignNames = []string{
 	// Names in other programs
 	"connectionString", "database/sql", "Guaranteed", "singleProcessOOMKill", "spec.configurations.patroni.dynamicConfig",
-	"system.register_table", "VerifyLeader",
+	"system.register_table", "VerifyLeader", "dbCredentials.url", "process.env.DATABASE_URL",
 	// Files in the agent's data directory
 	"cluster/archive/page-00000001.jsonl", "evidence/snapshot-N.json", "shadow/fetched/", "shadow/scans.gob",
 	"shadow/segments/", "shadow/shadow.duckdb", "switchover/requested-REQUEST-TIMELINE",
 	// Files in a user's repository
 	".github/actions/foreshadow", ".gitlab-ci.yml",
 	"1_a.up.sql", "1_a.down.sql", "1_a_down.sql", "1.undo.a.sql", "rollback/1_a.sql", "V1__a.sql", "1_a/up.sql",
-	"1_a/migration.sql", "migration.sql",
+	"1_a/migration.sql", "migration.sql", "1_a.tx.up.sql", "1_a_revert.sql", "1_a.sql", "1_a_up.sql", "U3__a.sql",
+	"supabase/migrations", "prisma/.env",
 	// Results of builds, and placeholders
 	"*.cdx.json", "dist/*.oci.tar", "dist/foreshadow-client_VERSION_SYSTEM_ARCH", "TABLE.csv.gz", "vVERSION",
 }

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build linux
 
 package client
 
@@ -18,9 +18,10 @@ import (
 // The suite sends the signal to this process, where no other test handles it.
 func TestRecordWritesItsFileAfterAHangup(t *testing.T) {
 	t.Parallel()
-	if signal.Ignored(syscall.SIGHUP) {
-		t.Skip("this process ignores SIGHUP")
-	}
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP) // the tests may run under nohup
+	defer signal.Stop(hangups)
+
 	server := pgtest.Start(t)
 	dsn := server.DSN(postgres.Superuser, "postgres")
 	c := recordCommand{DSN: dsn, Output: filepath.Join(t.TempDir(), "queries.sql"), program: []string{"sh", "-ec",

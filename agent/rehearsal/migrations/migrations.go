@@ -157,7 +157,8 @@ func Read(o Options) (*Plan, error) {
 	o.Tool = plain.name
 	asPlain := &reader{Options: o, plan: &Plan{}, isFallback: true}
 	asPlain.assume("these are plain files: their names suggest %s, but the instance does not confirm that, and with "+
-		"--tool %[1]s the test stops (%s)", r.tool.name, strings.ReplaceAll(sqlerr.From(err).Message, r.Path+string(filepath.Separator), ""))
+		"--tool %s the test stops (%s)", r.tool.name, r.tool.name,
+		strings.ReplaceAll(sqlerr.From(err).Message, r.Path+string(filepath.Separator), ""))
 	if plan, plainErr := asPlain.read(); plainErr == nil {
 		return plan, nil
 	}

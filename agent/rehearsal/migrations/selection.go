@@ -158,7 +158,8 @@ func (r *reader) strayMigration(f *file) *migration {
 	case isSQL && r.tool == plain:
 		m.assumption = "a deployment runs " + m.name + ", although its name does not end in .sql"
 	case isSQL && (isRefinery || r.isGuess):
-		m.assumption = fmt.Sprintf("a deployment runs %s, which %s would not; if that is the tool, give --tool %[2]s", m.name, r.tool.name)
+		m.assumption = fmt.Sprintf("a deployment runs %s, which %s would not; if that is the tool, give --tool %s",
+			m.name, r.tool.name, r.tool.name)
 	case isSQL || shellExtension.MatchString(f.path) && (r.tool != flyway || !strings.Contains(name, "__")):
 		r.ignore(m, "of its name")
 	case m.isProgram() && !strings.HasSuffix(f.path, "_test.go"):

@@ -50,8 +50,6 @@ type Result struct {
 	Tables      map[uint32]*Table
 	RowsToday   map[string]float64 // read only if indexes were tried
 	HasTrigrams bool
-
-	Findings []Finding // set only by the judge, in its own copy
 }
 
 // Measurement is what the calls of one new statement have shown. Its SQL and its example have values, so they must not
@@ -75,15 +73,6 @@ func (m *Measurement) Excessive() []KeyCosts {
 		return m.Costs[i:]
 	}
 	return nil
-}
-
-// Finding is the judge's verdict on one new statement.
-type Finding struct {
-	rehearsal.Query
-	Action    string           // whole sentences that say what to do, unless the verdict is pass
-	Unchecked string           // completes "statements ...", if a pass rests on a check that could not run
-	Names     difference.Names // that it uses
-	Calls     rehearsal.Statement
 }
 
 type run struct {

@@ -110,12 +110,13 @@ func planOwnWrites(ctx context.Context, o Options, table OwnTable) (writers []ow
 		return nil, err
 	}
 
-	fields := quote.Fields{"table": table.Relation, "ascending": "", "descending": "OFFSET 2"}
+	ascending, descending := "", "OFFSET 2"
 	if key != "" {
-		fields["ascending"] = "ORDER BY t." + key
-		fields["descending"] = "ORDER BY t." + key + " DESC"
+		ascending = "ORDER BY t." + key
+		descending = ascending + " DESC"
 	}
-	sample, err := catalog.Rows[struct{ Partition, Position, Values string }](ctx, conn, quote.Fill(ownSampleSQL, fields))
+	sample, err := catalog.Rows[struct{ Partition, Position, Values string }](ctx, conn,
+		quote.Fill(ownSampleSQL, quote.Fields{"table": table.Relation, "ascending": ascending, "descending": descending}))
 	if len(sample) == 0 {
 		return nil, err
 	}
@@ -126,19 +127,28 @@ func planOwnWrites(ctx context.Context, o Options, table OwnTable) (writers []ow
 		mixed = append(mixed, ownRow{rows[i][0], rows[i][1], []byte(sample[(i+len(sample)/2)%len(sample)].Values)})
 	}
 
-	add := func(w OwnWrite, template, columns string, rows []ownRow) {
+	add := func(w OwnWrite, columns string, rows []ownRow) {
 		if columns != "" {
-			sql := quote.Fill(template, quote.Fields{"table": table.Relation, "columns": columns})
-			writers = append(writers, ownWriter{w, table.Relation, sql, rows})
+			writers = append(writers, ownWriter{w, table.Relation, ownStatement(w.Command, table.Relation, columns), rows})
 		}
 	}
-	add(OwnWrite{Command: "INSERT"}, ownInsertSQL, inserted, rows)
-	add(OwnWrite{Command: "UPDATE"}, ownUpdateSQL, assigned, rows)
+	add(OwnWrite{Command: "INSERT"}, inserted, rows)
+	add(OwnWrite{Command: "UPDATE"}, assigned, rows)
 	if table.HasTriggers {
-		add(OwnWrite{Command: "UPDATE", MixesValues: true}, ownUpdateSQL, unrestricted, mixed)
-		add(OwnWrite{Command: "DELETE"}, ownDeleteSQL, inserted, rows)
+		add(OwnWrite{Command: "UPDATE", MixesValues: true}, unrestricted, mixed)
+		add(OwnWrite{Command: "DELETE"}, inserted, rows)
 	}
 	return writers, nil
+}
+
+func ownStatement(command, table, columns string) string {
+	switch command {
+	case "INSERT":
+		return quote.Fill(ownInsertSQL, quote.Fields{"table": table, "columns": columns})
+	case "UPDATE":
+		return quote.Fill(ownUpdateSQL, quote.Fields{"table": table, "columns": columns})
+	}
+	return quote.Fill(ownDeleteSQL, quote.Fields{"table": table})
 }
 
 func (c caller) connectForProbe(ctx context.Context, o Options) (*pgx.Conn, error) {
@@ -193,7 +203,7 @@ func (w ownWriter) call(ctx context.Context, o Options, conn *pgx.Conn, row ownR
 	if w.Command == "INSERT" {
 		var removal pgconn.Batch
 		for _, sql := range []string{"SELECT information_schema.foreshadow_fire_triggers(false)",
-			quote.Fill(ownDeleteSQL, quote.Fields{"table": w.table}), "SELECT information_schema.foreshadow_fire_triggers(true)"} {
+			ownStatement("DELETE", w.table, ""), "SELECT information_schema.foreshadow_fire_triggers(true)"} {
 			removal.ExecParams(sql, row, ownParameterTypes, nil, nil)
 		}
 		results, err := conn.PgConn().ExecBatch(ctx, &removal).ReadAll()

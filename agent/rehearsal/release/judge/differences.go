@@ -112,11 +112,9 @@ func (j *judgment) questionResult(result finding) (doubt finding, isDoubted bool
 		}
 	}
 
-	if j.NewStatements != nil {
-		for _, f := range j.NewStatements.Findings {
-			if f.Verdict == result.Verdict {
-				maps.Copy(names, f.Names)
-			}
+	for _, s := range j.newStatements {
+		if s.Verdict == result.Verdict {
+			maps.Copy(names, s.Names)
 		}
 	}
 

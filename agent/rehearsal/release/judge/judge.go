@@ -39,13 +39,14 @@ type Result struct {
 type judgment struct {
 	Record
 	Limits
-	isAborted  bool              // by the migration's own error
-	isGlobal   bool              // the change can affect any statement
-	influences map[int]influence // by statement
-	covered    coverage
-	account    *activity.Account
-	relations  map[uint32]catalog.Object // the tables and views before the migration
-	fullSize   *fullSizeEstimate         // nil unless the migration was measured on a sample
+	isAborted     bool              // by the migration's own error
+	isGlobal      bool              // the change can affect any statement
+	influences    map[int]influence // by statement
+	newStatements []*newStatement
+	covered       coverage
+	account       *activity.Account
+	relations     map[uint32]catalog.Object // the tables and views before the migration
+	fullSize      *fullSizeEstimate         // nil unless the migration was measured on a sample
 }
 
 func newJudgment(record Record, limits Limits) *judgment {
@@ -64,6 +65,9 @@ func newJudgment(record Record, limits Limits) *judgment {
 		j.influences[i] = reach.influenceOn(c)
 	}
 	j.covered = j.judgeStatements()
+	if record.NewStatements != nil {
+		j.newStatements = j.judgeNewStatements(record.NewStatements)
+	}
 	j.fullSize = j.estimateFullSize()
 	return j
 }

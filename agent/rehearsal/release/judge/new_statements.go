@@ -20,19 +20,10 @@ const PhaseQuery = "query"
 // storedQueries limits the new statements in a report. Those that pass come last.
 const storedQueries = 1000
 
-// addNewStatements judges the statements that production does not run yet, and adds their calls. Their lines come first
-// after the steps of the change, so that a finding can refer to one.
+// addNewStatements adds the calls of the statements that production does not run yet. Their lines come first after the
+// steps of the change, so that a finding can refer to one.
 func (p *report) addNewStatements() {
-	if p.NewStatements == nil {
-		return
-	}
-	judged := *p.NewStatements // the caller's record must not change
-	for _, s := range p.judgeNewStatements(&judged) {
-		judged.Findings = append(judged.Findings, s.Finding)
-	}
-	p.NewStatements = &judged
-
-	all := judged.Findings
+	all := p.newStatements
 	p.lines = listNewStatements(all)
 	for _, f := range all[:min(len(all), storedQueries)] {
 		if f.Unchecked != "" {
@@ -53,8 +44,8 @@ func checkNewStatements(j *judgment) (found findings) {
 		return nil
 	}
 
-	all := j.NewStatements.Findings
-	byVerdict := map[string][]queries.Finding{}
+	all := j.newStatements
+	byVerdict := map[string][]*newStatement{}
 	unchecked := map[string][]int{} // lines by reason
 	for _, f := range all {
 		byVerdict[f.Verdict] = append(byVerdict[f.Verdict], f)
@@ -76,7 +67,7 @@ func checkNewStatements(j *judgment) (found findings) {
 	if n := j.NewStatements.Procedures; n > 0 {
 		found.note(notChecked, "%s with CALL or DO", count(n, "new statement"))
 	}
-	found.remark("%s", summarizeNewStatements(j.NewStatements))
+	found.remark("%s", summarizeNewStatements(j.NewStatements, len(all)))
 
 	if len(all) == 0 && j.NewStatements.Omitted[queries.InProduction] == 0 {
 		found.add(objection(rehearsal.Unknown, "the new statements could not be judged",
@@ -101,18 +92,18 @@ func listLines(lines []int) string {
 	return " (lines " + numbers + ")"
 }
 
-func summarizeNewStatements(result *queries.Result) string {
+func summarizeNewStatements(result *queries.Result, judged int) string {
 	var omitted rehearsal.Notes
 	for _, reason := range slices.Sorted(maps.Keys(result.Omitted)) {
 		omitted.AddIf(result.Omitted[reason] > 0, "%d %s", result.Omitted[reason], reason)
 	}
 
-	summary := rehearsal.Notes{"judged " + count(len(result.Findings), "new statement")}
+	summary := rehearsal.Notes{"judged " + count(judged, "new statement")}
 	summary.AddIf(len(omitted) > 0, "left out %s", omitted)
 	return summary.String()
 }
 
-func objectToNewStatements(all []queries.Finding) finding {
+func objectToNewStatements(all []*newStatement) finding {
 	first := all[0]
 	cause := rehearsal.Notes{rehearsal.OneLine(first.Text) + " " + first.Cause}
 	cause.AddIf(len(all) > 1, "%d new statements are affected", len(all))
@@ -126,9 +117,9 @@ func objectToNewStatements(all []queries.Finding) finding {
 }
 
 // listNewStatements lists the first statements of each verdict. One that passes is listed only if it has a note.
-func listNewStatements(all []queries.Finding) (lines []rehearsal.Step) {
+func listNewStatements(all []*newStatement) (lines []rehearsal.Step) {
 	for _, verdict := range bySeverity {
-		some := slices.DeleteFunc(slices.Clone(all), func(f queries.Finding) bool {
+		some := slices.DeleteFunc(slices.Clone(all), func(f *newStatement) bool {
 			return f.Verdict != verdict || verdict == rehearsal.Pass && len(f.Notes) == 0
 		})
 		for _, f := range some[:min(len(some), listedStatements)] {

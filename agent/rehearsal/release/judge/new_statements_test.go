@@ -76,9 +76,6 @@ func checkSearches(t *testing.T, cases []searchCase) {
 		if got.Verdict != c.verdict || !strings.Contains(text, c.want) {
 			t.Errorf("%s: got %s: %s, want %s with %q", c.name, got.Verdict, text, c.verdict, c.want)
 		}
-		if s.record.NewStatements.Findings != nil {
-			t.Errorf("%s: the record was changed", c.name)
-		}
 	}
 }
 

@@ -37,7 +37,12 @@ func LimitForRate(rate float64) queries.Limit {
 
 // newStatement is the verdict on a statement that production does not run yet.
 type newStatement struct {
-	queries.Finding
+	rehearsal.Query
+	Action    string           // whole sentences that say what to do, unless the verdict is pass
+	Unchecked string           // completes "statements ...", if a pass rests on a check that could not run
+	Names     difference.Names // that it uses
+	Calls     rehearsal.Statement
+
 	measured *queries.Measurement
 	result   *queries.Result
 }
