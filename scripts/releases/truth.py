@@ -10,7 +10,6 @@ from typing import Any
 
 from applications import SOURCE
 from clients import PAUSE_SECONDS, Call, Traffic
-from deployment import Deployment
 
 # The observer's statements must not become part of the load.
 OBSERVER = "user=postgres options='-c pg_stat_statements.track=none -c jit=off'"
@@ -73,7 +72,7 @@ class Truth:
                 findings.append(f"slows: from {old:.0f} to {new:.0f} buffers per call: {' '.join(text.split())}")
 
     def compare_rows(self, table: str, is_read: bool, before: Rows, after: Rows) -> None:
-        losses = Counter("deleted rows" for key in before if key not in after)
+        losses = Counter("deleted or hidden rows" for key in before if key not in after)
         for key in before.keys() & after.keys():
             # A dropped column is harmful only if a request fails.
             for column in before[key].keys() & after[key].keys():
@@ -102,10 +101,11 @@ def is_lost(old: object, new: object) -> bool:
     return new is None or is_truncated
 
 
-def read_samples(deployment: Deployment, queries: str) -> dict[str, tuple[bool, Rows]]:
-    """Omits the tables that were dropped or renamed, because psql continues after their errors."""
-    command = ["psql", "-AtqX", OBSERVER, *(f"--command={query}" for query in queries.split("\n")), "--command="]
-    output = subprocess.check_output(command, env=deployment.environment, stderr=subprocess.DEVNULL)
+def read_samples(traffic: Traffic, queries: str) -> dict[str, tuple[bool, Rows]]:
+    """Reads the rows that the application's role can see. psql continues after an error, which omits that table."""
+    statements = [f"SET ROLE {traffic.role}", *queries.split("\n"), ""]
+    command = ["psql", "-AtqX", OBSERVER, *(f"--command={statement}" for statement in statements)]
+    output = subprocess.check_output(command, env=traffic.deployment.environment, stderr=subprocess.DEVNULL)
     return {table: (is_read, rows) for table, is_read, rows in map(json.loads, output.splitlines())}
 
 
@@ -127,7 +127,7 @@ def deploy(traffic: Traffic, command: list[str], baseline: Statements | None = N
     deployment = traffic.deployment
     traffic.pause = DEPLOYMENT_PAUSE_SECONDS
     queries = deployment.query(OBSERVER, (SOURCE / "samples.sql").read_text())
-    before = read_samples(deployment, queries)
+    before = read_samples(traffic, queries)
     traffic.wait_for_calls(1)
     baselines = [baseline or {}, read_statements(traffic)]
 
@@ -143,7 +143,7 @@ def deploy(traffic: Traffic, command: list[str], baseline: Statements | None = N
         traffic.wait_for_calls(1)
         statements = read_statements(traffic)
         observed = time.monotonic() + OBSERVED_SECONDS
-        after = read_samples(deployment, queries)
+        after = read_samples(traffic, queries)
         if not migration.returncode:
             traffic.wait_for_calls(3)
             time.sleep(max(0, observed - time.monotonic()))
@@ -168,6 +168,6 @@ def deploy(traffic: Traffic, command: list[str], baseline: Statements | None = N
         if table in after:
             truth.compare_rows(table, is_read, rows, after[table][1])
         else:
-            truth.notes.append(f"{table} or its key no longer exists")
+            truth.notes.append(f"{table} or its key can no longer be read")
 
     return truth
