@@ -3,6 +3,7 @@
 import hashlib
 import json
 import random
+import re
 import threading
 import time
 import uuid
@@ -11,6 +12,7 @@ from contextlib import ExitStack, closing
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from http.client import HTTPConnection, HTTPException
+from http.cookies import SimpleCookie
 from string import Template
 from typing import Any
 
@@ -18,6 +20,8 @@ from deployment import API_TOKEN, OWNER, TIMEOUT_SECONDS, Deployment, free_port
 from versions import VersionedApplication
 
 PAUSE_SECONDS = 2.0
+# GraphQL reports failures with the status 200. Vendure returns those that it expects as results with an `errorCode`.
+GRAPHQL_ERROR = r'"(errors|errorCode)":'
 
 
 @dataclass
@@ -48,11 +52,12 @@ class Client:
         values |= row or {}
         start = time.monotonic()
         error = ""
+        cookies = SimpleCookie()
         try:
             for position, step in enumerate(steps, 1):
                 now = datetime.now(UTC)
                 text = Template(step).substitute(values, now=now.isoformat(), milliseconds=int(now.timestamp() * 1000))
-                content = self.exchange(*text.split(maxsplit=2))
+                content = self.exchange(cookies, *text.split(maxsplit=2))
                 if any(f"$id{position}" in later for later in steps):
                     values[f"id{position}"] = json.loads(content)["id"]
         except (OSError, HTTPException) as failure:
@@ -60,16 +65,32 @@ class Client:
 
         return Call(" ".join(steps[0].split()[:2]), start, time.monotonic() - start, error)
 
-    def exchange(self, method: str, path: str, body: str | None = None) -> str:
+    def exchange(self, cookies: SimpleCookie, method: str, path: str, body: str | None = None) -> str:
+        """On the public path, the session's cookies take the place of the token."""
         settings = self.settings
-        headers = {"Content-Type": "application/json", "Authorization": settings.get("authorization", "") + API_TOKEN}
+        headers = {"Content-Type": "application/json"}
+        is_public = path.partition("?")[0] == settings.get("public")
+        if is_public:
+            headers["Cookie"] = "; ".join(f"{name}={cookie.value}" for name, cookie in cookies.items())
+        else:
+            headers["Authorization"] = settings.get("authorization", "") + API_TOKEN
+
+        is_graphql = settings.get("graphql", False)
+        if is_graphql:
+            body = json.dumps({"query": body})
+
         with closing(HTTPConnection("127.0.0.1", self.port, timeout=120)) as connection:
             connection.request(method, settings.get("prefix", "") + path, body, headers)
             response = connection.getresponse()
             content = response.read().decode(errors="replace")
 
-        if response.status >= 300:
+        if response.status >= 300 or (is_graphql and re.search(GRAPHQL_ERROR, content)):
             raise HTTPException(f"status {response.status}: {content[:1000]}")
+
+        if is_public:
+            for cookie in response.headers.get_all("Set-Cookie", []):
+                cookies.load(cookie)
+
         return content
 
 
