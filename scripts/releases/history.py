@@ -2,23 +2,23 @@
 
 import argparse
 import itertools
-import json
 import signal
 import subprocess
 import sys
 import time
 from pathlib import Path
 
-from applications import SOURCE, Release, read_releases
+from applications import Release, read_releases
 from clients import Traffic
 from deployment import INSTANCE, OWNER, Deployment
 from outcomes import Outcome, print_summary
 from results import WRONG_VERDICTS, Result
+from squawk import run_squawk
 from suite import state_directory, test_command
 from truth import deploy
-from versions import CACHE, VersionedApplication
+from versions import VersionedApplication
 
-APPLICATIONS = sorted(path.parent.name for path in SOURCE.glob("*/history.toml"))
+APPLICATIONS = ["directus", "mlflow", "prefect", "unleash"]
 # The agent observes this many calls of each request before the first test.
 OBSERVED_CALLS = 15
 UPDATE_SECONDS = 300
@@ -97,7 +97,7 @@ class History(Deployment):
             )
             self.traffic.serve(application.versions[0])
             truth = deploy(self.traffic, application.stage(release))
-            self.record(Outcome(release.name, truth, test, squawk=run_squawk(release)))
+            self.record(Outcome(release.name, truth, test, squawk=run_squawk(release.code, release.atomic)))
 
     def test(self, name: str, command: list[str]) -> Result | None:
         if self.arguments.no_agent:
@@ -133,17 +133,6 @@ class History(Deployment):
     def record(self, outcome: Outcome) -> None:
         self.outcomes.append(outcome)
         outcome.report(self.results / Path(outcome.name).name)
-
-
-def run_squawk(release: Release) -> list[str]:
-    """Returns the default rules that the release violates."""
-    program = CACHE / "squawk/node_modules/.bin/squawk"
-    if not program.exists():
-        subprocess.check_call(["npm", "install", f"--prefix={CACHE}/squawk", "--no-audit", "squawk-cli@2.74.0"])
-
-    command = [str(program), "--reporter=json", *(["--assume-in-transaction"] if release.atomic else [])]
-    squawk = subprocess.run(command, input=release.code, stdout=subprocess.PIPE, text=True, check=False)
-    return sorted({finding["rule_name"] for finding in json.loads(squawk.stdout)})
 
 
 def main() -> int:
