@@ -37,6 +37,7 @@ class Deployment(ExitStack):
         self.primary = self.directory / "primary"
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
         self.port = free_port()
+        self.tester = OWNER  # the login that runs the tests
 
         # The caller's connection settings must never reach a migration.
         self.environment = {key: os.environ[key] for key in ("PATH", "HOME", "FORESHADOW_PG_BIN")} | {
@@ -87,9 +88,15 @@ class Deployment(ExitStack):
         # The installation's statements are not part of the load.
         self.query("user=postgres", "SELECT pg_stat_statements_reset()")
 
-    def start_agent(self) -> None:
-        source = f"host={self.primary} user=postgres dbname={self.application.name}"
-        options = ["--source", source, "--data-dir", self.directory / "dev", "--listen", f"127.0.0.1:{self.port}"]
+    def start_agent(self, dump: Path | None = None) -> None:
+        """With a dump, the agent restores it into a primary of its own, and builds the instance."""
+        name = self.application.name
+        options = [f"--data-dir={self.directory / 'dev'}", f"--listen=127.0.0.1:{self.port}"]
+        if dump:
+            options += [f"--dump={dump}", f"--database={name}", f"--instance={INSTANCE}"]
+        else:
+            options.append(f"--source=host={self.primary} user=postgres dbname={name}")
+
         self.spawn("agent", [self.program, "dev", "--log-level=debug", *options])
         self.wait_for_output("agent", "\nready\n")
 

@@ -13,17 +13,18 @@ from pathlib import Path
 
 from applications import SOURCE, Release
 from clients import PAUSE_SECONDS
-from deployment import OWNER
+from deployment import INSTANCE, OWNER
 from generator import Migration, generate
 from history import History
-from outcomes import Outcome, print_generated_summary
+from loads import GOALS, Outcomes, print_effects, print_summary
+from outcomes import Outcome
 from results import Result
 from schema import parse_tables
 from suite import state_directory, test_command
 from truth import DEPLOYMENT_PAUSE_SECONDS, OBSERVER, Truth, deploy, read_statements
 from versions import VersionedApplication
 
-APPLICATIONS = ["directus", "mlflow", "prefect"]
+APPLICATIONS = ["directus", "mlflow", "prefect", "unleash", "vendure"]
 MAINTENANCE = f"{OBSERVER} dbname=postgres"
 # The schema is described after this many calls of each request.
 PROFILED_CALLS = 30
@@ -32,14 +33,28 @@ MAX_TRIALS = 3
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="scripts/releases/run generated", description=__doc__)
-    parser.add_argument("application", nargs="?", choices=APPLICATIONS, help="by default all")
+    parser.add_argument("applications", nargs="*", help=f"any of {', '.join(APPLICATIONS)}; by default all")
+    parser.add_argument(
+        "--load",
+        action="append",
+        choices=list(GOALS),
+        help="how much of the load the agent knows; may be repeated; by default all",
+    )
     parser.add_argument("--seed", type=int, default=1, help="selects the migrations")
     parser.add_argument("--count", type=int, default=67, help="number of migrations for each application")
     parser.add_argument("--state", type=Path, help="directory of the databases and results; by default a new one")
     parser.add_argument("--program", type=Path, default="bin/foreshadow", help="the program to test")
     parser.add_argument("--no-agent", action="store_true", help="only deploy, and record the effects")
     parser.add_argument("--seconds", type=float, default=math.inf, help="start no deployment or test after this time")
-    return parser.parse_args()
+
+    arguments = parser.parse_args()
+    for name in arguments.applications:
+        if name not in APPLICATIONS:
+            parser.error(f"unknown application {name!r}")
+
+    arguments.applications = arguments.applications or APPLICATIONS
+    arguments.load = arguments.load or list(GOALS)
+    return arguments
 
 
 class Trials(History):
@@ -99,8 +114,8 @@ class Trials(History):
     def truth_path(self, migration: Migration) -> Path:
         return self.directory / "truth" / f"{migration.digest}.json"
 
-    def result_path(self, migration: Migration) -> Path:
-        return self.results / self.build / migration.digest / "result.json"
+    def result_path(self, migration: Migration, load: str) -> Path:
+        return self.results / self.build / load / migration.digest / "result.json"
 
     def observe(self, migration: Migration) -> Truth:
         """Deploys the migration again while its effect may be due to chance."""
@@ -114,7 +129,10 @@ class Trials(History):
             # A busy host can extend a lock beyond a second, and a deadlock depends on the timing of the calls. A rare
             # statement seems slower if its only call is the first on a connection, which reads the catalog.
             is_marginal = truth.summary() == "slows" or (truth.summary() == "blocks" and truth.seconds < 2)
-            if not is_marginal and (truth.harms or not migration.may_deadlock):
+
+            # A long lock can also fall between two runs of a background job.
+            may_be_lucky = not truth.harms and (migration.may_deadlock or truth.seconds >= 2)
+            if not is_marginal and not may_be_lucky:
                 break
 
         return truth
@@ -134,29 +152,50 @@ class Trials(History):
 
         self.traffic.close()
 
-    def test_all(self, migrations: dict[str, Migration]) -> None:
+    def start_agent_with(self, load: str) -> None:
         """Starts with a new agent and the original rows, so that a result does not depend on earlier runs."""
+        shutil.rmtree(self.directory / "dev", ignore_errors=True)
+        if load == "none":
+            self.start_trial()
+            return
+
+        self.restore()
+        if load == "half":
+            self.query(OBSERVER, (SOURCE / "hide.sql").read_text())
+
+        self.tester = OWNER
+        self.serve(PAUSE_SECONDS)
+        self.start_agent_and_instance()
+
+    def start_trial(self) -> None:
+        """Gives the agent only a dump, and tests with the login that `foreshadow dev` proposes."""
+        dump = self.directory / "original.dump"
+        self.run(["pg_dump", "--format=custom", f"--file={dump}", f"{OBSERVER} dbname=original"])
+
+        self.tester = "alice"
+        self.start_agent(dump)
+        self.wait_for_output("agent", f"--instance {INSTANCE} --migration")
+
+    def test_all(self, migrations: dict[str, Migration], load: str) -> None:
         for name, migration in migrations.items():
-            path = self.result_path(migration)
+            path = self.result_path(migration, load)
             if path.exists() or time.monotonic() > self.deadline:
                 continue
 
             if "agent" not in self.processes:
-                shutil.rmtree(self.directory / "dev", ignore_errors=True)
-                self.restore()
-                self.serve(PAUSE_SECONDS)
-                self.start_agent_and_instance()
+                self.start_agent_with(load)
 
             result = test_command(self, self.stage(migration), path.parent)
-            shares = self.query(self.agent_dsn(OWNER), (SOURCE / "replay.sql").read_text()).split("|")
+            shares = self.query(self.agent_dsn(self.tester), (SOURCE / "replay.sql").read_text()).split("|")
             result.time_share, result.write_share = (float(share) if share else None for share in shares)
             result.save(path)
-            print(f"{name}: {result.verdict} in {result.seconds:.0f} s, load {result.load_average:.1f}")
+            print(f"{name} ({load}): {result.verdict} in {result.seconds:.0f} s, load {result.load_average:.1f}")
 
-    def run_generated(self) -> list[Outcome]:
-        self.start_primary()
-        self.prepare()
+        self.traffic.close()
+        if "agent" in self.processes:
+            self.stop("agent")
 
+    def generate_all(self) -> dict[str, Migration]:
         tables = parse_tables(self.catalog.read_text())
         migrations: dict[str, Migration] = {}
         for number in range(1, self.arguments.count + 1):
@@ -164,15 +203,14 @@ class Trials(History):
             migration = generate(tables, self.traffic.role, seed, migrations.values())
             migrations[f"{seed} {migration.kind} {migration.digest}"] = migration
 
-        self.deploy_all(migrations)
-        if not self.arguments.no_agent:
-            self.test_all(migrations)
+        return migrations
 
+    def read_outcomes(self, migrations: dict[str, Migration], load: str) -> list[Outcome]:
         outcomes = []
         for name, migration in migrations.items():
             if self.truth_path(migration).exists():
                 truth = Truth(**json.loads(self.truth_path(migration).read_text()))
-                path = self.result_path(migration)
+                path = self.result_path(migration, load)
                 test = Result(**json.loads(path.read_text())) if path.exists() else None
                 outcomes.append(Outcome(name, truth, test, code=migration.code))
 
@@ -185,15 +223,25 @@ def main() -> int:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     state = state_directory(arguments.state)
 
-    outcomes = {}
-    for name in [arguments.application] if arguments.application else APPLICATIONS:
+    loads: dict[str, Outcomes] = {load: {} for load in arguments.load}
+    for name in arguments.applications:
         application = VersionedApplication(state / "generated", name)
         del application.versions[1:]
         with Trials(application, arguments, deadline) as trials, trials.traffic:
-            outcomes[name] = trials.run_generated()
+            trials.start_primary()
+            trials.prepare()
+            migrations = trials.generate_all()
+            trials.deploy_all(migrations)
 
-    status = print_generated_summary(outcomes, arguments.count * len(outcomes))
-    return 0 if arguments.no_agent else status
+            for load, outcomes in loads.items():
+                if not arguments.no_agent:
+                    trials.test_all(migrations, load)
+                outcomes[name] = trials.read_outcomes(migrations, load)
+
+    # The effects are the same for each load.
+    effects = loads[arguments.load[0]]
+    print_effects(effects)
+    return 0 if arguments.no_agent else print_summary(loads, arguments.count * len(effects))
 
 
 if __name__ == "__main__":

@@ -1,10 +1,8 @@
 """Compares the verdicts of a history with what happened on the primary."""
 
 import json
-from collections import Counter
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from statistics import median
 
 from results import Result, Row, print_table, time_goal
 from truth import Truth
@@ -62,42 +60,6 @@ def print_summary(histories: dict[str, list[Outcome]], is_partial: bool) -> int:
         rows.append(("bad releases that pass", measured, "at most 1", sum(passes) <= 1))
 
     return print_table(rows, time_goals(histories))
-
-
-def print_generated_summary(applications: dict[str, list[Outcome]], count: int) -> int:
-    """Prints the wrong verdicts, the effects and a table. Returns the exit status."""
-    outcomes = [outcome for application in applications.values() for outcome in application]
-    tested = [outcome for outcome in outcomes if outcome.test]
-    for outcome in tested:
-        if outcome.passed == bool(outcome.truth.harms):
-            print(f"unexpected: {outcome}\n  {' '.join(outcome.code.split())}\n  {outcome.truth.harms[:1]}")
-
-    effects = Counter(outcome.truth.summary() for outcome in outcomes)
-    print(f"\neffects: {', '.join(f'{number} {effect}' for effect, number in effects.most_common())}")
-
-    finished = sum(outcome.test.verdict != "error" for outcome in outcomes if outcome.test)
-    harmful = [outcome.passed for outcome in tested if outcome.truth.harms]
-    harmless = [outcome.passed for outcome in tested if not outcome.truth.harms]
-    rows = [
-        ("tests with a verdict", f"{finished} of {count}", "all", finished == count),
-        ("harmful migrations that pass", fraction(harmful), "at most 2%", sum(harmful) <= 0.02 * len(harmful)),
-        ("harmless migrations that pass", fraction(harmless), "95%", sum(harmless) >= 0.95 * len(harmless)),
-    ]
-    if count >= 200:
-        rows.append(("harmful migrations", str(len(harmful)), "at least 70", len(harmful) >= 70))
-
-    tests = [outcome.test for outcome in applications.get("prefect", []) if outcome.test]
-    if tests:
-        rows.append(share_goal("Prefect's time that is judged", [test.time_share for test in tests]))
-        rows.append(share_goal("Prefect's write calls that succeed", [test.write_share for test in tests]))
-
-    return print_table(rows, time_goals(applications))
-
-
-def share_goal(title: str, shares: list[float | None]) -> Row:
-    """Ignores the tests that ended before the load ran."""
-    known = [share for share in shares if share is not None] or [0]
-    return title, f"median {median(known):.1%}, minimum {min(known):.1%}", "95%", median(known) >= 0.95
 
 
 def time_goals(groups: dict[str, list[Outcome]]) -> list[Row]:
