@@ -58,7 +58,9 @@ class Truth:
                 findings.append(f"breaks: {calls[0].request}, {len(errors)} of {len(later)} calls: {errors[0]}")
 
     def compare_buffers(self, baselines: list[Statements], start: Statements, end: Statements) -> None:
-        for text, totals in end.items():
+        baselines = [merge_batches(baseline) for baseline in baselines]
+        start = merge_batches(start)
+        for text, totals in merge_batches(end).items():
             earlier = start.get(text, [0, 0, 0])
             calls, buffers, rows = (total - part for total, part in zip(totals, earlier, strict=True))
             usual = [baseline[text] for baseline in baselines if text in baseline]
@@ -84,6 +86,18 @@ class Truth:
             # The application itself can have changed one or two of a thousand rows.
             if count > len(before) / 500:
                 findings.append(f"loses: {count} {kind} in {len(before)} rows of {table}")
+
+
+def merge_batches(statements: Statements) -> Statements:
+    """Adds up the statements that differ only in their number of VALUES rows, because each size is rare."""
+    merged: Statements = {}
+    for text, totals in statements.items():
+        unnumbered = re.sub(r"\$\d+", "?", text)
+        key = re.sub(r"(\([^()]*\))(, \1)+", r"\1", unnumbered)
+        earlier = merged.get(key, [0, 0, 0])
+        merged[key] = [total + part for total, part in zip(totals, earlier, strict=True)]
+
+    return merged
 
 
 def expected_buffers(baseline: list[int], rows_per_call: float) -> float:
