@@ -102,6 +102,7 @@ func (g *generation) dumpBase(ctx context.Context, o Options, i int, upgrade boo
 	o.BinDir = g.server.BinDir() // the next generation may have another version
 	return onBase(ctx, g.dir.baseOptions(o), func(base privateServer) error {
 		from := o
+		from.superuser = nil // it describes the agent's role on the primary
 		from.SourceDSN = base.DSN(adminRole, g.info.Databases[i])
 		db := database{Name: g.info.Databases[i]}
 		conn, err := connect(ctx, from, db.Name)

@@ -148,3 +148,23 @@ func TestNewlyReadableTablesAreCopied(t *testing.T) {
 	}
 	must(t, f.session(t, "postgres"), "SELECT a FROM secret")
 }
+
+// The files for instances are dumped from the private server by its superuser, whose settings the agent's role may not use.
+func TestChangesAreCopiedAfterADumpForInstances(t *testing.T) {
+	t.Parallel()
+	p := pgtest.Start(t)
+	p.Exec(t, "postgres", "CREATE ROLE agent LOGIN IN ROLE pg_read_all_data")
+	f := &fixture{primary: p, opts: mirror.Options{Dir: pgtest.Dir(t), SourceDSN: p.DSN("agent", "postgres"),
+		CatalogSQL: catalog.SQL, Poll: time.Hour, Log: slog.New(slog.NewTextHandler(t.Output(), nil))}}
+	f.run(t)
+
+	for _, table := range []string{"first", "second", "third"} {
+		p.Exec(t, "postgres", "CREATE TABLE "+table+" (a int)")
+		if !f.WaitCurrent(deadline(t)) {
+			t.Fatalf("table %s was not copied", table)
+		}
+		if _, err := f.SchemaDump("postgres"); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
