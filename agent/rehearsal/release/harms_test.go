@@ -72,6 +72,7 @@ var harmCases = []struct{ setup, migration, want string }{
 	{"ALTER TABLE @ ENABLE ROW LEVEL SECURITY", "CREATE POLICY p ON @ USING (true)", ""},
 	{"GRANT SELECT ON @ TO web", "REVOKE ALL ON @ FROM web", "unknown lost-privilege"},
 	{"", "GRANT SELECT ON @ TO web", ""},
+	{"", "REVOKE INSERT ON @ FROM CURRENT_USER", "unknown lost-privilege"},
 
 	{"", "DELETE FROM @", "fail lost-data"},
 	{"", "UPDATE @ SET state = 's3' WHERE id < 3 /* foreshadow: expect-rows @.state 2 */", ""},

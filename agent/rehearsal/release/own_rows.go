@@ -83,7 +83,8 @@ func (t *measurement) writersOf(relation string) (roles []string) {
 	}
 	if len(roles) == 0 {
 		for _, grant := range facts.Grants(t.Schema.Before, relation) {
-			if grant.Role != "PUBLIC" && (grant.Access == "INSERT" || grant.Access == "UPDATE") {
+			isRole := grant.Role != "PUBLIC" && grant.Role != facts.Owner
+			if isRole && (grant.Access == "INSERT" || grant.Access == "UPDATE") {
 				roles = append(roles, difference.LastName(grant.Role))
 			}
 		}

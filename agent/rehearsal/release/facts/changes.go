@@ -111,18 +111,23 @@ func (s Schema) GivesValue(o catalog.Object) bool {
 // Grant is a privilege in the access list of an object. Role is quoted where necessary.
 type Grant struct{ Access, Columns, Role string }
 
+// Owner is the role of the grants to an object's owner, so that they remain equal if the object gets another one.
+const Owner = "its owner"
+
 var grantStatement = regexp.MustCompile(`GRANT (\w+) (\(.*?\))? ON .*? TO ("(?:[^"]|"")+"|\S+) `)
 
-// Grants returns the privileges on the object that has a name, other than those of its owner.
+// Grants returns the privileges on the object that has a name.
 func Grants(objects []catalog.Object, name string) (grants []Grant) {
 	for _, o := range objects {
 		if o.Kind != "access to" || o.Name != name {
 			continue
 		}
 		for _, match := range grantStatement.FindAllStringSubmatch(o.Definition, -1) {
-			if !strings.Contains(o.Definition, " OWNER TO "+match[3]+";") {
-				grants = append(grants, Grant{match[1], match[2], match[3]})
+			grant := Grant{match[1], match[2], match[3]}
+			if strings.Contains(o.Definition, " OWNER TO "+grant.Role+";") {
+				grant.Role = Owner
 			}
+			grants = append(grants, grant)
 		}
 	}
 	return grants
