@@ -26,6 +26,11 @@ func (c Counters) Plus(other Counters) Counters {
 		c.KeyChecks + other.KeyChecks}
 }
 
+// Times returns the counters multiplied by a factor.
+func (c Counters) Times(factor float64) Counters {
+	return Counters{c.Scans * factor, c.Inserts * factor, c.Updates * factor, c.Deletes * factor, c.KeyChecks * factor}
+}
+
 // Since returns the growth of the counters. ok is false if they have been reset meanwhile.
 func (c Counters) Since(earlier Counters) (growth Counters, ok bool) {
 	growth = Counters{c.Scans - earlier.Scans, c.Inserts - earlier.Inserts, c.Updates - earlier.Updates,

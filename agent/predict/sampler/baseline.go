@@ -9,8 +9,8 @@ import (
 	"foreshadow/forecast"
 )
 
-// baselineAge is the least age of a baseline, once the sampler has run for that long.
-const baselineAge = 24 * time.Hour
+// baselineInterval keeps the older baseline at least a day old, although a reading can be a tenth of its interval early.
+const baselineInterval = 27 * time.Hour
 
 // baseline holds the counters of the tables and those of the statements at one moment. Each kind is reset on its own, so
 // only their growth since a common moment can be compared.

@@ -114,6 +114,7 @@ func (a *Account) Pages(relation string) (pages float64, ok bool) {
 }
 
 // On returns the evidence on some uses of a table or an index. Of several relations, only the sum is compared.
+// Without any, it returns the evidence on an object that no counter shows, such as a function that reads no table.
 func (a *Account) On(use Use, relations ...string) Evidence {
 	switch {
 	case a.IsDeclared:
@@ -123,14 +124,14 @@ func (a *Account) On(use Use, relations ...string) Evidence {
 	case !a.isInUse:
 		return Evidence{false, "the primary's counters show no application at work"}
 	case len(relations) == 0:
-		return Evidence{true, "no known statement needs it"}
+		return a.onAllTables(use)
 	}
 
 	recent, isComparable := a.sum(a.recent, relations, a.earlier)
 	period := a.period()
 	isComparable = isComparable && !a.Earlier.At.IsZero()
 	if isComparable {
-		recent.known = scaled(recent.known, 1+reportDelay.Seconds()/max(period, reportDelay).Seconds())
+		recent.known = recent.known.Times(1 + reportDelay.Seconds()/max(period, reportDelay).Seconds())
 		recent.background += backgroundScansPerHour * period.Hours()
 		recent.period = "in the last " + units.Duration(period.Round(time.Second))
 
@@ -146,6 +147,19 @@ func (a *Account) On(use Use, relations ...string) Evidence {
 	total.period = "since the statistics were reset"
 	total.backgroundRows = initialRows
 	return total.compare(use &^ Inserts)
+}
+
+// onAllTables finds an unknown statement that uses any table, because it may also use an object that has no counters.
+func (a *Account) onAllTables(use Use) Evidence {
+	for _, table := range a.Now.Relations {
+		if table.IsIndex || table.Root != 0 {
+			continue
+		}
+		if e := a.On(use, table.Relation); !e.IsComplete {
+			return e
+		}
+	}
+	return Evidence{true, "no known statement needs it, and they explain the counters of all tables"}
 }
 
 // balance holds the counted and the explained work on some relations in one period.
@@ -172,10 +186,6 @@ func (a *Account) sum(l ledger, relations []string, earlier map[uint32]catalog.C
 	return b, ok
 }
 
-func scaled(c catalog.Counters, by float64) catalog.Counters {
-	return catalog.Counters{Scans: c.Scans * by, Inserts: c.Inserts * by, Updates: c.Updates * by, Deletes: c.Deletes * by}
-}
-
 func (b balance) compare(use Use) Evidence {
 	for _, c := range []struct {
 		use                     Use
@@ -196,6 +206,9 @@ func (b balance) compare(use Use) Evidence {
 	what := "use"
 	if use&Scans == 0 {
 		what = "writes"
+	}
+	if use&Scans != 0 && b.counted.Scans > b.known.Scans+b.background-b.counted.KeyChecks {
+		b.period += ", apart from scans that the checks of foreign keys can explain"
 	}
 	if b.calls == 0 {
 		return Evidence{true, fmt.Sprintf("the counters of %s show no %s by the application %s", b.name, what, b.period)}

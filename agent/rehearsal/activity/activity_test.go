@@ -10,11 +10,13 @@ import (
 )
 
 const (
-	orders = "public.orders"
-	lookup = "SELECT * FROM orders WHERE id = $1"
-	join   = "SELECT * FROM customers c JOIN orders o ON o.customer = c.id WHERE c.id = $1"
-	update = "UPDATE orders SET state = $1 WHERE id = $2"
-	insert = "INSERT INTO orders (id) VALUES ($1)"
+	orders  = "public.orders"
+	lookup  = "SELECT * FROM orders WHERE id = $1"
+	join    = "SELECT * FROM customers c JOIN orders o ON o.customer = c.id WHERE c.id = $1"
+	list    = "SELECT * FROM customers c JOIN orders o ON o.customer = c.id LIMIT $1"
+	cascade = "DELETE FROM customers WHERE id = $1"
+	update  = "UPDATE orders SET state = $1 WHERE id = $2"
+	insert  = "INSERT INTO orders (id) VALUES ($1)"
 )
 
 // reading returns counters in which the table customers shows an application at work.
@@ -40,7 +42,13 @@ func called(text string, calls float64) forecast.RoleUsage {
 func TestCountersAreExplainedOnlyByTheWorkOfKnownStatements(t *testing.T) {
 	t.Parallel()
 	type counters = catalog.Counters
-	replays := map[string]Replay{join: {Scans: map[string]float64{orders: 4, "public.customers": 1}}}
+	replays := map[string]Replay{
+		join:    {Scans: map[string]float64{orders: 4, "public.customers": 1}},
+		list:    {Scans: map[string]float64{orders: 1, "public.customers": 1}, Rows: 100},
+		cascade: {Written: map[string]Use{orders: Deletes}},
+	}
+	lists := called(list, 1000)
+	lists.Rows *= 100
 
 	for _, c := range []struct {
 		name       string
@@ -56,6 +64,10 @@ func TestCountersAreExplainedOnlyByTheWorkOfKnownStatements(t *testing.T) {
 		{"checks of foreign keys", day(counters{Scans: 1000, KeyChecks: 1000}), Any, true},
 		{"join", day(counters{Scans: 5000}, called(join, 1000)), Any, true},
 		{"join and unknown reader", day(counters{Scans: 7000}, called(join, 1000)), Any, false},
+		{"join with many rows", day(counters{Scans: 1000}, lists), Any, true},
+		{"join with many rows and unknown reader", day(counters{Scans: 2000}, lists), Any, false},
+		{"cascade", day(counters{Deletes: 5000}, called(cascade, 1)), Writes, true},
+		{"cascade and unknown insert", day(counters{Inserts: 1}, called(cascade, 1)), Writes, false},
 		{"known update", day(counters{Scans: 1000, Updates: 1000}, called(update, 1000)), Any, true},
 		{"one unknown update", day(counters{Scans: 1000, Updates: 1001}, called(update, 1000)), Updates, false},
 		{"one unknown deletion", day(counters{Deletes: 1}), Deletes, false},
@@ -74,12 +86,16 @@ func TestCountersAreExplainedOnlyByTheWorkOfKnownStatements(t *testing.T) {
 
 func TestChangeLogExcusesRowsThatWereRolledBack(t *testing.T) {
 	t.Parallel()
-	for committed, want := range map[int64]bool{1000: true, 1001: false} {
-		record := day(catalog.Counters{Inserts: 1100}, called(insert, 1000))
-		record.Logged = []forecast.Transactions{{Writes: []string{"insert " + orders}, Count: committed}}
+	for _, c := range []struct {
+		counted    float64
+		commits    int64
+		isComplete bool
+	}{{1100, 1000, true}, {1100, 1001, false}, {2000, 1000, false}} {
+		record := day(catalog.Counters{Inserts: c.counted}, called(insert, 1000))
+		record.Logged = []forecast.Transactions{{Writes: []string{"insert " + orders}, Count: c.commits}}
 
-		if got := NewAccount(record, nil).On(Inserts, orders); got.IsComplete != want {
-			t.Errorf("%d commits: evidence is complete = %t, want %t: %s", committed, got.IsComplete, want, got.Text)
+		if got := NewAccount(record, nil).On(Inserts, orders); got.IsComplete != c.isComplete {
+			t.Errorf("%+v: got %+v", c, got)
 		}
 	}
 }

@@ -12,8 +12,9 @@ import (
 // Replay is what the calls of a statement have shown on the instance. Relations have qualified names.
 type Replay struct {
 	Named   []string           // the tables to which its names resolve
-	Written []string           // also by its triggers and cascades
+	Written map[string]Use     // also by its triggers and cascades
 	Scans   map[string]float64 // per call, without the checks of foreign keys; nil if no call has succeeded
+	Rows    float64            // per call
 }
 
 // work is what statements have done to one relation.
@@ -40,6 +41,8 @@ const (
 	scanTolerance = 1.5
 	// maxScansPerMS bounds the scans of a join that was not replayed.
 	maxScansPerMS = 200
+	// failedWrites is the greatest share of a table's writes that are attributed to statements that have failed.
+	failedWrites = 0.1
 )
 
 // addUpStatements returns the work of all calls, and of those since the earlier reading. It includes the statements that
@@ -104,9 +107,9 @@ func (l *ledger) add(s knownStatement, u forecast.RoleUsage) {
 	for relation, scans := range s.replay.Scans {
 		done[relation] = work{calls: u.Calls, known: catalog.Counters{Scans: s.scans(scans, u)}}
 	}
-	for _, table := range s.replay.Written {
+	for table, use := range s.replay.Written {
 		if !s.tables[table] {
-			done[table] = work{u.Calls, done[table].known, Writes}
+			done[table] = work{u.Calls, done[table].known, use}
 		}
 	}
 	for table, isWritten := range s.tables {
@@ -135,6 +138,8 @@ func (s knownStatement) scans(perCall float64, u forecast.RoleUsage) float64 {
 	switch {
 	case isJoin && s.replay.Scans == nil:
 		return u.Calls + max(u.Rows, maxScansPerMS*u.Ms)
+	case isJoin && perCall <= 1 && s.replay.Rows > 2: // the relation is scanned once, however many rows there are
+		return scanTolerance * perCall * u.Calls
 	case isJoin, hasList:
 		return scanTolerance * max(perCall*u.Calls, u.Rows)
 	}
@@ -149,7 +154,7 @@ func (s knownStatement) addWrites(w *work, u forecast.RoleUsage) {
 	case s.Command == "INSERT" && s.UpdatesOnConflict:
 		w.known.Inserts = u.Rows
 		w.known.Updates = u.Rows
-	case s.Command == "INSERT", s.Command == "COPY":
+	case s.Command == "INSERT":
 		w.known.Inserts = u.Rows
 	case s.Command == "UPDATE":
 		w.known.Updates = u.Rows
@@ -160,7 +165,7 @@ func (s knownStatement) addWrites(w *work, u forecast.RoleUsage) {
 	}
 }
 
-// excuseRolledBackWrites accepts the counters of a table if the change log has no more transactions than the known
+// excuseRolledBackWrites explains some more rows of a table if the change log has no more transactions than the known
 // statements have calls. Unlike pg_stat_statements, the counters include the rows of statements that failed.
 func (l *ledger) excuseRolledBackWrites(logged []forecast.Transactions, relations map[string]catalog.Activity) {
 	if len(logged) >= forecast.MaxTransactionKinds { // the rare ones are missing
@@ -175,10 +180,10 @@ func (l *ledger) excuseRolledBackWrites(logged []forecast.Transactions, relation
 	}
 
 	for name, table := range relations {
-		for kind, use := range map[string]Use{"insert": Inserts, "update": Updates, "delete": Deletes} {
+		w := l.relations[name]
+		for kind, rows := range map[string]*float64{"insert": &w.known.Inserts, "update": &w.known.Updates, "delete": &w.known.Deletes} {
 			if n := transactions[kind+" "+table.Schema+"."+table.Name]; n > 0 && n <= l.writers[kind+" "+name] {
-				w := l.relations[name]
-				w.unbounded |= use
+				*rows += *rows * failedWrites
 				l.relations[name] = w
 			}
 		}

@@ -36,7 +36,19 @@ var activityCases = []struct{ known, hidden, migration, want string }{
 	{"INSERT INTO @ (owner) SELECT current_setting('app.owner')::int", "",
 		"ALTER TABLE @ ADD n int NOT NULL DEFAULT 0; ALTER TABLE @ ALTER n DROP DEFAULT", "fail rejected-write, unknown unjudged-statement"},
 	{"INSERT INTO @ (owner) SELECT current_setting('app.owner')::int", "", "ALTER TABLE @ ADD n int NOT NULL DEFAULT 0", ""},
+	{"DELETE FROM @ WHERE id = 0", "INSERT INTO @_child VALUES (1)",
+		"ALTER TABLE @_child ADD n int NOT NULL DEFAULT 0; ALTER TABLE @_child ALTER n DROP DEFAULT", "unknown new-demand"},
+	{"", "UPDATE @_child SET parent = 1", `ALTER TABLE @_child RENAME TO @_new; ALTER TABLE @_new RENAME parent TO id;
+		CREATE VIEW @_child AS SELECT id AS parent FROM @_new`, "fail broken-trigger"},
+	{"", "SELECT @_same(owner) FROM @ WHERE id = 7", "DROP FUNCTION @_same", "unknown removed-name"},
+	{"SELECT nextval('@_numbers')", "", "DROP SEQUENCE @_numbers", "unknown removed-name"},
 }
+
+// activityObjectsSQL adds objects whose use does not show in counters under their own names.
+const activityObjectsSQL = `CREATE TABLE @_child (parent int REFERENCES @ ON DELETE CASCADE); INSERT INTO @_child VALUES (1);
+	CREATE FUNCTION @_keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.parent := OLD.parent; RETURN NEW; END';
+	CREATE TRIGGER keep BEFORE UPDATE ON @_child FOR EACH ROW EXECUTE FUNCTION @_keep();
+	CREATE FUNCTION @_same(n int) RETURNS int LANGUAGE sql AS 'SELECT n'; CREATE SEQUENCE @_numbers;`
 
 // observePrimary runs the application of activityCases, and returns what an agent would know of it.
 func observePrimary(t *testing.T, setup, known, hidden string) rehearsal.Source {
@@ -98,6 +110,9 @@ func TestCountersRevealUnknownStatements(t *testing.T) {
 	for i, c := range activityCases {
 		names := strings.NewReplacer("@", fmt.Sprintf("t%02d", i))
 		setup += names.Replace("SET search_path = tenant;" + harmTableSQL + "SET search_path = public;" + harmTableSQL)
+		if strings.Contains(c.migration, " @_") {
+			setup += names.Replace(activityObjectsSQL)
+		}
 		known += names.Replace(c.known + ";")
 		hidden += names.Replace(c.hidden + ";")
 		script += names.Replace(c.migration + ";")

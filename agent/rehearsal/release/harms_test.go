@@ -22,7 +22,19 @@ func trigger(when, body string) string {
 		CREATE TRIGGER @_t ` + when + ` ON @ FOR EACH ROW EXECUTE FUNCTION @_f();`
 }
 
+func withResult(result, columns string) string {
+	return "CREATE FUNCTION @_g() RETURNS TABLE (" + result + ") LANGUAGE sql AS 'SELECT " + columns + " FROM @';"
+}
+
+func replacingTriggerFunction(body string) string {
+	return "CREATE OR REPLACE FUNCTION @_f() RETURNS trigger LANGUAGE plpgsql AS $$" + body + "$$"
+}
+
 const (
+	refusal      = "IF NEW.owner < 0 THEN RAISE EXCEPTION 'no'; END IF"
+	withPolicies = "ALTER TABLE @ ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON @ USING (owner > 0);"
+	withDays     = `UPDATE @ SET changed_at = timestamptz '2026-01-01' + (id > 10)::int * interval '1 day';
+		CREATE TABLE @_c AS SELECT DISTINCT changed_at AS day, 0 AS n FROM @;`
 	withCounters = "CREATE TABLE @_c AS SELECT i AS id, 0 AS n FROM generate_series(1, 50) i;"
 	withFunction = `CREATE FUNCTION @_g(state text) RETURNS int LANGUAGE plpgsql AS $$
 		DECLARE total int := 0; r record; whole @%ROWTYPE;
@@ -43,6 +55,9 @@ var harmCases = []struct{ setup, migration, want string }{
 	{"", "DROP TABLE @", "unknown removed-name"},
 	{"", "ALTER TABLE @ RENAME TO @_n", "unknown removed-name"},
 	{"", "ALTER TABLE @ RENAME TO @_n; CREATE VIEW @ AS TABLE @_n", ""},
+	{"", "ALTER TABLE @ RENAME TO @_n; CREATE VIEW @ AS SELECT id, owner FROM @_n", "unknown removed-name"},
+	{withResult("id int, state text", "id, state"), "DROP FUNCTION @_g;" + withResult("id int", "id"), "unknown removed-name"},
+	{withResult("id int", "id"), "DROP FUNCTION @_g;" + withResult("id int, state text", "id, state"), ""},
 	{"", "ALTER TABLE @ ALTER owner TYPE bigint", ""},
 	{"", "ALTER TABLE @ ALTER owner TYPE smallint", "unknown removed-name"},
 	{"", "ALTER TABLE @ ALTER owner TYPE text", "unknown removed-name"},
@@ -67,7 +82,18 @@ var harmCases = []struct{ setup, migration, want string }{
 	{"", "ALTER TABLE @ ALTER state DROP DEFAULT", "unknown new-demand"},
 	{"", "ALTER TABLE @ ALTER state SET DEFAULT 'open', ALTER owner DROP NOT NULL", ""},
 	{"", "ALTER TABLE @ ADD n int REFERENCES @; ALTER TABLE @ ALTER n SET DEFAULT 0", "unknown rejected-write"},
-	{"", trigger("BEFORE UPDATE", "IF NEW.owner < 0 THEN RAISE EXCEPTION 'no'; END IF"), "unknown new-demand"},
+	{"", trigger("BEFORE UPDATE", refusal), "unknown new-demand"},
+	{trigger("BEFORE UPDATE", "NULL"), replacingTriggerFunction("BEGIN " + refusal + "; RETURN NEW; END"), "unknown new-demand"},
+	{trigger("BEFORE UPDATE", refusal), replacingTriggerFunction("BEGIN RETURN NEW; END"), ""},
+	{trigger("BEFORE UPDATE", refusal), "ALTER TABLE @ DISABLE TRIGGER @_t", ""},
+	{"CREATE DOMAIN @_d AS int; ALTER TABLE @ ADD n @_d", "ALTER DOMAIN @_d ADD CHECK (VALUE > 0)", "unknown new-demand"},
+	{withCounters + "ALTER TABLE @_c ADD CHECK (n < 50)", trigger("AFTER INSERT", "UPDATE @_c SET n = id WHERE id = NEW.owner"),
+		"unknown rejected-write"},
+	{"CREATE TABLE @_c (who text NOT NULL)", trigger("AFTER INSERT", "INSERT INTO @_c VALUES (current_setting('app.who', true))"),
+		"unknown rejected-write"},
+	{withPolicies, "DROP POLICY p ON @", "unknown row-security"},
+	{withPolicies, "ALTER POLICY p ON @ RENAME TO q", ""},
+	{withPolicies, "DROP POLICY p ON @; ALTER TABLE @ DISABLE ROW LEVEL SECURITY", ""},
 	{"", "ALTER TABLE @ ENABLE ROW LEVEL SECURITY", "unknown row-security"},
 	{"ALTER TABLE @ ENABLE ROW LEVEL SECURITY", "CREATE POLICY p ON @ USING (true)", ""},
 	{"GRANT SELECT ON @ TO web", "REVOKE ALL ON @ FROM web", "unknown lost-privilege"},
@@ -90,6 +116,14 @@ var harmCases = []struct{ setup, migration, want string }{
 	{"GRANT ALL ON @ TO web;" + withCounters + "GRANT INSERT ON @_c TO web", trigger("AFTER INSERT", "INSERT INTO @_c VALUES (NEW.id)"), ""},
 	{withCounters, trigger("AFTER INSERT", "UPDATE @_c SET n = n + 1 WHERE id = 1"), "fail shared-row"},
 	{withCounters, trigger("AFTER INSERT", "UPDATE @_c SET n = n + 1 WHERE id = NEW.owner"), ""},
+	{withDays, trigger("AFTER INSERT", "UPDATE @_c SET n = n + 1 WHERE day = NEW.changed_at"), "fail shared-row"},
+	{withCounters + "UPDATE @ SET owner = 50 WHERE id > 10", trigger("AFTER INSERT", "UPDATE @_c SET n = n + 1 WHERE id = NEW.owner"), ""},
+	{withCounters, trigger("AFTER UPDATE", "UPDATE @_c SET n = n + 1 WHERE id = 1 AND NEW.state <> OLD.state"), "fail shared-row"},
+	{withCounters, trigger("AFTER UPDATE", "UPDATE @_c SET n = n + 1 WHERE id IN (OLD.owner, NEW.owner)"), ""},
+	{"CREATE TABLE @_c (who text NOT NULL)", trigger("AFTER INSERT", "INSERT INTO @_c VALUES (NULL)"), "fail broken-trigger"},
+	{"", trigger("BEFORE UPDATE", "IF to_jsonb(NEW) ? 'updated_at' THEN NEW.updated_at := now(); END IF"), ""},
+	{trigger("BEFORE UPDATE", "NULL"), replacingTriggerFunction(`#variable_conflict use_column
+		DECLARE moment timestamptz := now(); BEGIN NEW.changed_at := moment; RETURN NEW; END`), ""},
 	{withCounters + trigger("AFTER INSERT", "UPDATE @_c SET n = n + 1 WHERE id = 1"), "ALTER TABLE @ ADD n int DEFAULT 0", ""},
 	{"", trigger("BEFORE UPDATE", "PERFORM count(*) FROM orders WHERE total = NEW.owner"), "unknown slow-trigger"},
 
@@ -99,6 +133,10 @@ var harmCases = []struct{ setup, migration, want string }{
 		"ALTER TABLE @ DROP changed_at /* foreshadow: allow-loss @.changed_at */", "fail broken-function"},
 	{"CREATE FUNCTION @_g(n int) RETURNS bigint LANGUAGE sql AS 'SELECT count(*) FROM @ WHERE owner = n'",
 		"ALTER TABLE @ RENAME owner TO author", "unknown broken-function, unknown removed-name"},
+	{withResult("id int, state text", "id, state"), "ALTER TABLE @ DROP state /* foreshadow: allow-loss @.state */", "unknown broken-function"},
+	{"CREATE FUNCTION @_g() RETURNS text LANGUAGE plpgsql AS 'DECLARE v @.state%TYPE; BEGIN RETURN v; END'",
+		"ALTER TABLE @ DROP state /* foreshadow: allow-loss @.state */", "unknown broken-function"},
+	{"", "CREATE FUNCTION @_g() RETURNS text LANGUAGE plpgsql AS 'DECLARE v public.@.state%TYPE; BEGIN RETURN v; END'", ""},
 	{"", withFunction, ""},
 	{withFunction, "DROP FUNCTION @_g", "unknown removed-name"},
 }

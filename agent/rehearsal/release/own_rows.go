@@ -31,8 +31,11 @@ func writeOwnRows(ctx context.Context, t *measurement) error {
 		t.OwnRows = append(t.OwnRows, judge.OwnRows{OwnTable: table})
 	}
 
+	began := time.Now()
 	return t.eachOwnTable(ctx, t.candidate, func(o workload.Options, table *judge.OwnRows) (err error) {
-		table.After, err = workload.WriteOwnRows(ctx, o, table.OwnTable)
+		if table.IsOverdue = time.Since(began) > ownRowsTime; !table.IsOverdue {
+			table.After, err = workload.WriteOwnRows(ctx, o, table.OwnTable)
+		}
 		return err
 	})
 }
@@ -65,9 +68,7 @@ func (t *measurement) eachOwnTable(ctx context.Context, server *host.Lease, writ
 		return fmt.Errorf("prepare writes with the tables' own rows: %w", err)
 	}
 	o, err := t.workload(ctx, server)
-
-	began := time.Now()
-	for i := 0; i < len(t.OwnRows) && err == nil && time.Since(began) < ownRowsTime; i++ {
+	for i := 0; i < len(t.OwnRows) && err == nil; i++ {
 		t.step("own rows", int64(i), int64(len(t.OwnRows)), "tables")
 		err = write(o, &t.OwnRows[i])
 	}

@@ -107,8 +107,8 @@ const (
 		FROM pg_catalog.pg_settings WHERE name = 'search_path'`
 )
 
-// read adds the variables that a body does not declare. A function that examines its trigger's table or arguments may use
-// a field only for other tables, so the fields of its rows are not checked.
+// read adds the variables that a body does not declare. A function that examines its trigger's table, arguments or
+// rows may use a field only for other tables, so the fields of its rows are not checked.
 func (r routine) read() facts.Routine {
 	code := facts.ReadRoutine(r.Body)
 	names := difference.NamesIn(r.Body)
@@ -121,7 +121,7 @@ func (r routine) read() facts.Routine {
 		code.Variables[name] = ""
 	}
 
-	if !names.HasAny("tg_table_name", "tg_relname", "tg_relid", "tg_argv", "undefined_column") {
+	if !names.HasAny("tg_table_name", "tg_relname", "tg_relid", "tg_argv", "to_jsonb", "undefined_column") {
 		code.Variables["new"] = r.Table
 		code.Variables["old"] = r.Table
 	}

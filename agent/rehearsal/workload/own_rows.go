@@ -27,6 +27,11 @@ var (
 const (
 	ownSampleSQL = `(SELECT tableoid::text, ctid::text, ROW(t.*)::text FROM {table} t {ascending} LIMIT 2) UNION ALL
 		(SELECT tableoid::text, ctid::text, ROW(t.*)::text FROM {table} t {descending} LIMIT 2)`
+	// A row that was written at about the same time as the newest one, and is not related to it.
+	ownNeighborSQL = `SELECT partition, place, fields FROM (
+			SELECT t.tableoid::text, t.ctid::text, ROW(t.*)::text, {unrelated} FROM {table} t, {table} newest
+			WHERE newest.tableoid = $1::text::oid AND newest.ctid = $2::text::tid {descending} LIMIT 500
+		) recent (partition, place, fields, is_unrelated) WHERE is_unrelated OFFSET 20 LIMIT 1`
 	ownValuesSQL = `SELECT {columns} FROM unnest(ARRAY[$3::{table}]) AS written`
 	ownInsertSQL = `INSERT INTO {table} ({columns}) OVERRIDING SYSTEM VALUE ` + ownValuesSQL
 	ownUpdateSQL = `UPDATE {table} SET ({columns}) = (` + ownValuesSQL + `) WHERE tableoid = $1 AND ctid = $2`
@@ -62,6 +67,7 @@ type ownWriter struct {
 	OwnWrite
 	table, sql string
 	rows       []ownRow
+	neighbors  []ownRow // the newest row and a recent one that is unrelated to it, if there is one
 }
 
 // WriteOwnRows inserts, updates and deletes rows of a table, and so needs no statement of the application. It returns
@@ -103,9 +109,9 @@ func planOwnWrites(ctx context.Context, o Options, table OwnTable) (writers []ow
 	}
 	defer closeSession(conn)
 
-	var inserted, assigned, unrestricted, key string
+	var inserted, assigned, unrestricted, key, unrelated string
 	err = conn.QueryRow(ctx, ownRowsSQL, table.Relation, append([]string{}, table.NewColumns...)).
-		Scan(&inserted, &assigned, &unrestricted, &key)
+		Scan(&inserted, &assigned, &unrestricted, &key, &unrelated)
 	if err != nil {
 		return nil, err
 	}
@@ -115,30 +121,43 @@ func planOwnWrites(ctx context.Context, o Options, table OwnTable) (writers []ow
 		ascending = "ORDER BY t." + key
 		descending = ascending + " DESC"
 	}
-	sample, err := catalog.Rows[struct{ Partition, Position, Values string }](ctx, conn,
-		quote.Fill(ownSampleSQL, quote.Fields{"table": table.Relation, "ascending": ascending, "descending": descending}))
-	if len(sample) == 0 {
+	fields := quote.Fields{"table": table.Relation, "ascending": ascending, "descending": descending, "unrelated": unrelated}
+	rows, err := readOwnRows(ctx, conn, quote.Fill(ownSampleSQL, fields))
+	if len(rows) == 0 {
 		return nil, err
 	}
 
-	var rows, mixed []ownRow
-	for i, row := range sample {
-		rows = append(rows, ownRow{[]byte(row.Partition), []byte(row.Position), []byte(row.Values)})
-		mixed = append(mixed, ownRow{rows[i][0], rows[i][1], []byte(sample[(i+len(sample)/2)%len(sample)].Values)})
+	var mixed, neighbors []ownRow
+	for i, row := range rows {
+		mixed = append(mixed, ownRow{row[0], row[1], rows[(i+len(rows)/2)%len(rows)][2]})
+	}
+	if newest := rows[len(rows)/2]; table.HasTriggers && key != "" {
+		if neighbors, err = readOwnRows(ctx, conn, quote.Fill(ownNeighborSQL, fields), string(newest[0]), string(newest[1])); err != nil {
+			return nil, err
+		}
+		neighbors = append(neighbors, newest)
 	}
 
-	add := func(w OwnWrite, columns string, rows []ownRow) {
+	add := func(w OwnWrite, columns string, rows, neighbors []ownRow) {
 		if columns != "" {
-			writers = append(writers, ownWriter{w, table.Relation, ownStatement(w.Command, table.Relation, columns), rows})
+			writers = append(writers, ownWriter{w, table.Relation, ownStatement(w.Command, table.Relation, columns), rows, neighbors})
 		}
 	}
-	add(OwnWrite{Command: "INSERT"}, inserted, rows)
-	add(OwnWrite{Command: "UPDATE"}, assigned, rows)
+	add(OwnWrite{Command: "INSERT"}, inserted, rows, neighbors)
+	add(OwnWrite{Command: "UPDATE"}, assigned, rows, nil)
 	if table.HasTriggers {
-		add(OwnWrite{Command: "UPDATE", MixesValues: true}, unrestricted, mixed)
-		add(OwnWrite{Command: "DELETE"}, inserted, rows)
+		add(OwnWrite{Command: "UPDATE", MixesValues: true}, unrestricted, mixed, nil)
+		add(OwnWrite{Command: "DELETE"}, inserted, rows, nil)
 	}
 	return writers, nil
+}
+
+func readOwnRows(ctx context.Context, conn *pgx.Conn, sql string, args ...any) (rows []ownRow, err error) {
+	found, err := catalog.Rows[struct{ Partition, Position, Values string }](ctx, conn, sql, args...)
+	for _, row := range found {
+		rows = append(rows, ownRow{[]byte(row.Partition), []byte(row.Position), []byte(row.Values)})
+	}
+	return rows, err
 }
 
 func ownStatement(command, table, columns string) string {
@@ -184,7 +203,7 @@ func (c caller) writeOwnRows(ctx context.Context, o Options, writers []ownWriter
 			}
 		}
 
-		if observesLocks && !w.MixesValues && !w.Calls[len(w.Calls)-1].TimedOut {
+		if observesLocks && !w.Calls[len(w.Calls)-1].TimedOut {
 			if w.SharesLock, err = w.sharesLock(ctx, o, conn); err != nil {
 				return nil, err
 			}
@@ -230,6 +249,13 @@ func (w ownWriter) call(ctx context.Context, o Options, conn *pgx.Conn, row ownR
 // sharesLock writes one row, and meanwhile a distant one in another session. Two rows may be related by chance, so each
 // pair must wait. Deferred triggers do not run, because they hold their locks only while a transaction commits.
 func (w ownWriter) sharesLock(ctx context.Context, o Options, first *pgx.Conn) (bool, error) {
+	// A counter for each day is shared only by the rows of one day.
+	if len(w.neighbors) == 2 {
+		if waits, err := w.waitsFor(ctx, o, first, w.neighbors[0], w.neighbors[1]); waits || err != nil {
+			return waits, err
+		}
+	}
+
 	pairs := 0
 	for i, row := range w.rows[:len(w.rows)/2] {
 		distant := w.rows[i+len(w.rows)/2]

@@ -34,8 +34,8 @@ const (
 //go:embed sql/work.sql
 var workSQL string
 
-//go:embed sql/scans.sql
-var scansSQL string
+//go:embed sql/session_counters.sql
+var sessionCountersSQL string
 
 //go:embed sql/sequence_repair.sql
 var sequenceRepairSQL string
@@ -56,8 +56,8 @@ type Probe struct {
 	Columns    []Column
 	Locks      []RelationLock // including those taken through views, triggers and foreign keys
 	Calls      []Outcome
-	Scans      map[string]float64 // per call, by the qualified name of a table or an index
-	Deferred   bool               // deferred constraints were not checked
+	Counters   map[string]catalog.Counters // per call, by the qualified name of a table or an index
+	Deferred   bool                        // deferred constraints were not checked
 
 	// Role made the calls. It is empty for the load's own role. Of several callers, it is the one with the most
 	// failures.
@@ -235,7 +235,7 @@ func (r *Replay) probe(ctx context.Context, conn *pgx.Conn, p *Probe, calls [][]
 	if _, err := conn.Exec(ctx, "SAVEPOINT call"); err != nil {
 		return err
 	}
-	if err := p.countScans(ctx, conn, func() error { return p.makeCalls(ctx, r.l.o.Meter, conn, s.SQL, calls, types) }); err != nil {
+	if err := p.count(ctx, conn, func() error { return p.makeCalls(ctx, r.l.o.Meter, conn, s.SQL, calls, types) }); err != nil {
 		return err
 	}
 	if err := p.readLocks(ctx, conn); err != nil {
@@ -335,9 +335,9 @@ func (p *Probe) makeCalls(ctx context.Context, meter host.Meter, conn *pgx.Conn,
 	return nil
 }
 
-// countScans sets p.Scans to those of the calls that makeCalls adds to the probe.
-func (p *Probe) countScans(ctx context.Context, conn *pgx.Conn, makeCalls func() error) error {
-	before, err := catalog.Map[string, float64](ctx, conn, scansSQL)
+// count sets p.Counters to those of the calls that makeCalls adds to the probe.
+func (p *Probe) count(ctx context.Context, conn *pgx.Conn, makeCalls func() error) error {
+	before, err := catalog.Map[string, catalog.Counters](ctx, conn, sessionCountersSQL)
 	if err != nil {
 		return err
 	}
@@ -345,11 +345,11 @@ func (p *Probe) countScans(ctx context.Context, conn *pgx.Conn, makeCalls func()
 		return err
 	}
 
-	after, err := catalog.Map[string, float64](ctx, conn, scansSQL)
-	p.Scans = map[string]float64{}
-	for name, scans := range after {
-		if scans > before[name] {
-			p.Scans[name] = (scans - before[name]) / float64(max(1, len(p.Calls)))
+	after, err := catalog.Map[string, catalog.Counters](ctx, conn, sessionCountersSQL)
+	p.Counters = map[string]catalog.Counters{}
+	for name, counters := range after {
+		if growth, _ := counters.Since(before[name]); growth != (catalog.Counters{}) {
+			p.Counters[name] = growth.Times(1 / float64(max(1, len(p.Calls))))
 		}
 	}
 	return err

@@ -88,6 +88,27 @@ func (s Schema) Callers(names ...string) []string {
 	return all
 }
 
+// NamesBehind returns the names in an object's definition, and in those of the views and functions that it uses, also
+// indirectly. It reads their definitions from both before and after the migration.
+func (s Schema) NamesBehind(o catalog.Object) Names {
+	code := map[string][]string{}
+	for _, other := range slices.Concat(s.Before, s.Added) {
+		if other.Kind == "function" || other.Kind == "view" {
+			code[NameOf(other)] = append(code[NameOf(other)], other.Definition)
+		}
+	}
+
+	names := Names{}
+	for pending := []string{o.Definition}; len(pending) > 0; pending = pending[1:] {
+		for name := range difference.NamesIn(pending[0]) {
+			names[name] = true
+			pending = append(pending, code[name]...)
+			delete(code, name)
+		}
+	}
+	return names
+}
+
 // NewColumns returns the columns of a table that the running application cannot know. A renamed one is not among them.
 func (s Schema) NewColumns(relation string) (names []string) {
 	for _, o := range s.Added {

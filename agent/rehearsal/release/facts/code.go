@@ -27,15 +27,20 @@ func (p *parser) addBlock(block *pg.DoStmt) {
 	}
 
 	p.depth++
+	walkCode(body, p.addCode)
+	p.depth--
+}
+
+// walkCode gives each statement of a body to read, and then whatever read returns of it.
+func walkCode(body string, read func(code codeStatement, isDeclaration bool) (rest codeStatement)) {
 	isDeclaration := false
 	for _, text := range lexer.Statements(body) {
 		code := codeStatement{text, significantTokens(text)}
 		for len(code.tokens) > 0 {
 			isDeclaration = code.tokens[0].Is("declare") || isDeclaration && !code.tokens[0].Is("begin")
-			code = p.addCode(code, isDeclaration)
+			code = read(code, isDeclaration)
 		}
 	}
-	p.depth--
 }
 
 // codeStatement is the text before a semicolon of PL/pgSQL, with the tokens that remain to be read.

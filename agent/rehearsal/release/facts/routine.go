@@ -2,8 +2,6 @@ package facts
 
 import (
 	"slices"
-
-	"foreshadow/sql/lexer"
 )
 
 // Routine holds the parts of a body in PL/pgSQL or SQL that the server resolves only when it runs them.
@@ -15,14 +13,7 @@ type Routine struct {
 // ReadRoutine separates the SQL of a body from the control structures around it.
 func ReadRoutine(body string) Routine {
 	r := Routine{Variables: map[string]string{}}
-	isDeclaration := false
-	for _, text := range lexer.Statements(body) {
-		code := codeStatement{text, significantTokens(text)}
-		for len(code.tokens) > 0 {
-			isDeclaration = code.tokens[0].Is("declare") || isDeclaration && !code.tokens[0].Is("begin")
-			code = r.addCode(code, isDeclaration)
-		}
-	}
+	walkCode(body, r.addCode)
 	return r
 }
 
@@ -33,6 +24,8 @@ func (r *Routine) addCode(code codeStatement, isDeclaration bool) (rest codeStat
 	switch {
 	case startsWith("declare", "begin", "else", "exception", "loop"):
 		return code.skip(1)
+	case startsWith("#"): // an option, such as #variable_conflict use_column
+		return code.skip(min(3, len(code.tokens)))
 	case startsWith("<<"):
 		label, rest := code.skip(1).cut(">>")
 		r.declare(label)
@@ -76,14 +69,27 @@ func isStatement(code codeStatement) bool {
 }
 
 // declare takes all names of a declaration as variables, because it may have several, as a cursor with arguments does.
+// The table or the column from which a variable takes its type must exist.
 func (r *Routine) declare(declaration codeStatement) {
+	names, attribute := declaration.cut("%")
+	if last := len(names.tokens) - 1; last > 0 && len(attribute.tokens) > 0 {
+		variable, source := names.tokens[0].Value, names.skip(1)
+		switch {
+		case attribute.tokens[0].Is("rowtype"):
+			r.Variables[variable] = source.String()
+			return
+		case last > 2 && names.tokens[last-1].Is("."):
+			table := codeStatement{names.text, names.tokens[1 : last-1]}
+			r.Variables[variable] = ""
+			r.Queries = append(r.Queries, "SELECT "+source.String()+" FROM "+table.String())
+			return
+		}
+	}
+
 	for _, token := range declaration.tokens {
 		if _, isKnown := r.Variables[token.Value]; token.Name() && !isKnown {
 			r.Variables[token.Value] = ""
 		}
-	}
-	if table, attribute := declaration.cut("%"); len(table.tokens) > 1 && len(attribute.tokens) > 0 && attribute.tokens[0].Is("rowtype") {
-		r.Variables[table.tokens[0].Value] = table.skip(1).String()
 	}
 }
 

@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,7 +22,7 @@ func checkDemands(j *judgment) (found findings) {
 	for _, o := range j.Schema.Added {
 		k, isLogged := j.loggedConstraint(o)
 		switch {
-		case o.Kind == "trigger" && j.mayReject(o), o.Kind == "rule":
+		case o.Kind == "rule", j.isChangedDomain(o):
 			harms = append(harms, j.demandOf(o, activity.Writes))
 		case !isLogged || !j.Schema.Restricts(o) || j.wasImplied(o, k):
 		case k.HasOnlyNewColumns():
@@ -36,6 +37,9 @@ func checkDemands(j *judgment) (found findings) {
 		}
 	}
 
+	for _, o := range j.rejectingTriggers() {
+		harms = append(harms, j.demandOf(o, activity.Writes))
+	}
 	for _, o := range j.Schema.Removed {
 		if j.isLostDefault(o) {
 			harms = append(harms, harm{what: "drops the " + strings.Replace(o.Title(), " ", " of ", 1), id: "drops or changes " + o.Title(),
@@ -44,6 +48,11 @@ func checkDemands(j *judgment) (found findings) {
 		}
 	}
 	return j.weigh(rehearsal.Unknown, summaryDemand, harms)
+}
+
+// isChangedDomain reports whether an added object is the new definition of a domain. Only an enum has a DROP statement.
+func (r *Record) isChangedDomain(o catalog.Object) bool {
+	return o.Kind == "type" && o.Drop == "" && slices.ContainsFunc(r.Schema.Removed, func(old catalog.Object) bool { return old.Title() == o.Title() })
 }
 
 // isLostDefault reports whether a removed object is the default of a column that stays without one.
@@ -58,6 +67,9 @@ func (r *Record) isLostDefault(o catalog.Object) bool {
 func (j *judgment) demandOf(o catalog.Object, use activity.Use) harm {
 	h := harm{what: "adds " + o.Title(), id: "adds " + o.Title(), step: j.stepNaming(o), tables: j.tablesBehind(o), use: use,
 		question: "Does the running version of the application write rows that " + o.Title() + " rejects?", advice: adviceRelax}
+	if slices.ContainsFunc(j.Schema.Before, func(old catalog.Object) bool { return old.Title() == o.Title() }) {
+		h.what = "changes " + o.Title()
+	}
 	if use == activity.Inserts {
 		h.question = "Does the running version of the application insert into " + o.Relation + "?"
 		h.advice = adviceDefault
@@ -122,13 +134,33 @@ func (r *Record) acceptsRecentWrites(k facts.Constraint) bool {
 	})
 }
 
-// mayReject reports whether a new trigger can raise an error on purpose, or has not been run on the table's own rows.
-func (j *judgment) mayReject(trigger catalog.Object) bool {
-	called := difference.NamesIn(trigger.Definition)
-	raises := slices.ContainsFunc(j.Schema.After(), func(o catalog.Object) bool {
-		return o.Kind == "function" && called[facts.NameOf(o)] && raisesError.MatchString(o.Definition)
-	})
-	return raises || !j.isProbed(trigger.RelationName, activity.Updates)
+// rejectingTriggers returns the triggers that can raise an error on purpose, and are new or use a replaced function for
+// that. A new trigger may also do so if it has not been run on the table's own rows.
+func (j *judgment) rejectingTriggers() (triggers []catalog.Object) {
+	after := j.Schema.After()
+	raising, newlyRaising := j.raisingFunctions(after), j.raisingFunctions(j.Schema.Added)
+	for _, o := range after {
+		if o.Kind != "trigger" || strings.HasSuffix(o.Definition, ")D") { // D marks a disabled one
+			continue
+		}
+
+		called := difference.NamesIn(o.Definition)
+		isNew := slices.ContainsFunc(j.Schema.Added, func(added catalog.Object) bool { return added.Title() == o.Title() })
+		if called.HasAny(newlyRaising...) || isNew && (called.HasAny(raising...) || !j.isProbed(o.RelationName, activity.Updates)) {
+			triggers = append(triggers, o)
+		}
+	}
+	return triggers
+}
+
+// raisingFunctions returns the names of those functions among some objects that raise an error, and of their callers.
+func (r *Record) raisingFunctions(objects []catalog.Object) (names []string) {
+	for _, o := range objects {
+		if o.Kind == "function" && raisesError.MatchString(o.Definition) {
+			names = append(names, facts.NameOf(o))
+		}
+	}
+	return r.Schema.Callers(names...)
 }
 
 var raisesError = regexp.MustCompile(`(?i)\b(raise\s+(exception|sqlstate|using|'|\w+_\w+)|assert\s)`)
@@ -138,22 +170,38 @@ func checkRowSecurity(j *judgment) findings {
 	var harms []harm
 	add := func(verb string, o catalog.Object) {
 		harms = append(harms, harm{what: verb + " " + o.Title(), id: verb + " " + o.Title(), step: j.stepNaming(o),
-			tables: []string{o.Relation}, use: activity.Any,
+			tables: []string{o.Relation}, use: activity.Any, doubt: j.roleThatWasNotReplayed(o.RelationName),
 			question: "Does a role of the application need rows of " + o.Relation + " that the policies no longer give it?",
 			advice:   "Add a policy for that role in the same migration."})
 	}
 
 	// The definition of a policy begins with its command and whether it is permissive.
 	isPermissive := func(o catalog.Object) bool { return o.Kind == "policy" && o.Definition[1] == 't' }
+	after := j.Schema.After()
+	hasSame := func(objects []catalog.Object, o catalog.Object) bool { // a renamed policy restricts nothing
+		return slices.ContainsFunc(objects, func(other catalog.Object) bool {
+			return other.Kind == o.Kind && other.Relation == o.Relation && other.Definition == o.Definition
+		})
+	}
 	for _, o := range j.Schema.Added {
-		if facts.HidesRows(o) && !isPermissive(o) {
+		if facts.HidesRows(o) && !isPermissive(o) && !hasSame(j.Schema.Before, o) {
 			add("adds", o)
 		}
 	}
 	for _, o := range j.Schema.Removed {
-		if isPermissive(o) && !j.isRelationRemoved(o) {
+		if isPermissive(o) && !hasSame(after, o) && facts.HasPart(after, o, "row security of") {
 			add("drops or changes", o)
 		}
 	}
 	return j.weigh(rehearsal.Unknown, "the migration may hide rows from the application", harms)
+}
+
+// roleThatWasNotReplayed describes a statement on a table whose calls did not meet the policies for its role, if there is one.
+func (j *judgment) roleThatWasNotReplayed(table string) string {
+	for _, i := range slices.Sorted(maps.Keys(j.Compared)) {
+		if c := j.Compared[i]; c.Kind != NotRun && j.Queries[i].Names[table] && c.After.RoleUnavailable != "" {
+			return "its statements were replayed under another role, because " + c.After.RoleUnavailable
+		}
+	}
+	return ""
 }

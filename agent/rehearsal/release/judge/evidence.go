@@ -13,6 +13,7 @@ import (
 	"foreshadow/agent/rehearsal/activity"
 	"foreshadow/agent/rehearsal/dismiss"
 	"foreshadow/agent/rehearsal/release/facts"
+	"foreshadow/agent/rehearsal/workload"
 )
 
 // harm is something that the migration does, and that hurts whoever uses some tables in some way. Whether a known
@@ -26,6 +27,7 @@ type harm struct {
 	tables []string // qualified and quoted
 	use    activity.Use
 	index  string // if set, a use of the tables that this index shows is meant
+	doubt  string // if set, why the calls of the known statements cannot show the harm
 
 	question string // its answer "no" makes the harm acceptable; empty if advice covers that
 	advice   string // begins with an imperative
@@ -42,7 +44,7 @@ func (j *judgment) weigh(verdict, summary string, harms []harm) (found findings)
 	for _, h := range harms {
 		e := j.evidenceOn(h)
 		if same := twins[h.withoutSchema()]; !e.IsComplete && len(same) > 1 {
-			if pooled := j.evidenceOnTenants(same); pooled.IsComplete {
+			if pooled := j.evidenceOn(same...); pooled.IsComplete {
 				e = pooled
 			}
 		}
@@ -79,38 +81,34 @@ func (h harm) withoutSchema() string {
 	return strings.ReplaceAll(h.id, " "+schema+".", " ")
 }
 
-func (j *judgment) evidenceOn(h harm) (e activity.Evidence) {
+// evidenceOn returns the evidence on a harm, or on the same harm to tables of one name in several schemas.
+// pg_stat_statements does not record a session's search_path, so the statements that were replayed on one of them speak
+// for all.
+func (j *judgment) evidenceOn(harms ...harm) (e activity.Evidence) {
+	var tables, indexes []string
+	for _, h := range harms {
+		if h.doubt != "" {
+			return activity.Evidence{Text: h.doubt}
+		}
+		tables = append(tables, h.tables...)
+		indexes = append(indexes, h.index)
+	}
+
+	h := harms[0]
 	if h.index != "" {
-		if e = j.account.On(activity.Scans, h.index); !e.IsComplete || h.use == 0 {
+		if e = j.account.On(activity.Scans, indexes...); !e.IsComplete || h.use == 0 {
 			return e
 		}
 	}
-	if len(h.tables) == 0 {
-		return j.account.On(h.use)
+	if len(h.tables) <= 1 {
+		return j.account.On(h.use, tables...)
 	}
-
-	for _, table := range h.tables {
+	for _, table := range tables {
 		if e = j.account.On(h.use, table); !e.IsComplete {
 			break
 		}
 	}
 	return e
-}
-
-// evidenceOnTenants covers the same harm to tables of one name in several schemas. pg_stat_statements does not record a
-// session's search_path, so the statements that were replayed on one of them speak for all.
-func (j *judgment) evidenceOnTenants(harms []harm) (e activity.Evidence) {
-	var tables, indexes []string
-	for _, h := range harms {
-		tables = append(tables, h.tables...)
-		indexes = append(indexes, h.index)
-	}
-	if harms[0].index != "" {
-		if e = j.account.On(activity.Scans, indexes...); !e.IsComplete || harms[0].use == 0 {
-			return e
-		}
-	}
-	return j.account.On(harms[0].use, tables...)
 }
 
 func (j *judgment) howToAnswer(h harm, id string) string {
@@ -129,20 +127,25 @@ func (j *judgment) howToAnswer(h harm, id string) string {
 func (j *judgment) replays() map[string]activity.Replay {
 	replays := map[string]activity.Replay{}
 	for i, p := range j.Before {
-		var replay activity.Replay
+		replay := activity.Replay{Written: map[string]activity.Use{}}
 		for _, use := range cmp.Or(j.Compared[i], &Comparison{}).Uses {
 			replay.Named = append(replay.Named, use.Relation)
 		}
+		for _, call := range p.Calls {
+			replay.Rows += float64(call.Rows) / float64(len(p.Calls))
+		}
 		if p.Result().Failed() < int64(len(p.Calls)) {
-			replay.Scans = maps.Clone(p.Scans)
+			replay.Scans = scansOf(p)
 		}
 
 		for _, l := range p.Locks {
-			switch table := j.relations[l.OID]; {
+			table := j.relations[l.OID]
+			isKeyCheck := l.Mode == "RowShareLock" && !slices.Contains(replay.Named, table.Relation)
+			switch {
 			case table.Kind != "table" || table.Partition:
 			case l.Mode == "RowExclusiveLock":
-				replay.Written = append(replay.Written, table.Relation)
-			case l.Mode == "RowShareLock" && !slices.Contains(replay.Named, table.Relation): // the check of a foreign key
+				replay.Written[table.Relation] = possibleWrites(p.Counters[table.Relation])
+			case isKeyCheck && writesOf(j.Queries[i]) != activity.Updates: // the account allows for those of other writes
 				delete(replay.Scans, table.Relation)
 			}
 		}
@@ -152,19 +155,42 @@ func (j *judgment) replays() map[string]activity.Replay {
 	return replays
 }
 
+// scansOf returns the scans that a call causes on the primary, where each process of a parallel plan counts its own.
+func scansOf(p *workload.Probe) map[string]float64 {
+	processes := 1.0
+	if strings.Contains(p.Plan, "Gather") {
+		processes = 3 // with the default of max_parallel_workers_per_gather
+	}
+
+	scans := map[string]float64{}
+	for relation, counters := range p.Counters {
+		scans[relation] = processes * counters.Scans
+	}
+	return scans
+}
+
+// possibleWrites returns the ways in which a statement writes to a table that it has locked for that. If its calls have
+// changed no row, a cascade or a trigger may find some on the primary.
+func possibleWrites(counted catalog.Counters) (use activity.Use) {
+	for write, rows := range map[activity.Use]float64{activity.Inserts: counted.Inserts, activity.Updates: counted.Updates,
+		activity.Deletes: counted.Deletes} {
+		if rows > 0 {
+			use |= write
+		}
+	}
+	return cmp.Or(use, activity.Updates|activity.Deletes)
+}
+
 // tablesBehind returns the tables whose counters show the use of an object. A view or a function has none of its own.
 func (j *judgment) tablesBehind(o catalog.Object) (tables []string) {
 	if relation := j.relations[o.OID]; relation.Kind == "table" || relation.Kind == "view" && relation.Drop == "" { // materialized
 		return []string{relation.Relation}
 	}
 
-	names := difference.NamesIn(o.Definition)
-	for _, other := range slices.Backward(j.Schema.Before) { // a view follows those that it uses
-		isNamed := names[other.RelationName] && other.Name == other.Relation
-		switch {
-		case isNamed && other.Kind == "view":
-			maps.Copy(names, difference.NamesIn(other.Definition))
-		case isNamed && other.Kind == "table", other.Kind == "column" && o.Kind == "type" && strings.Contains(other.Definition, " "+o.Name):
+	names := j.Schema.NamesBehind(o)
+	for _, other := range j.Schema.Before {
+		hasType := other.Kind == "column" && o.Kind == "type" && strings.Contains(other.Definition, " "+o.Name)
+		if hasType || other.Kind == "table" && names[other.RelationName] {
 			tables = append(tables, other.Relation)
 		}
 	}

@@ -131,7 +131,7 @@ func simulateCalls(index int, s simulatedStatement) *workload.Probe {
 	p := healthyProbe()
 	p.Index = index
 	p.Text = s.text()
-	p.Scans = map[string]float64{"public." + s.table: 1}
+	p.Counters = map[string]catalog.Counters{"public." + s.table: {Scans: 1}}
 	p.Locks = []workload.RelationLock{{OID: oidOf(s.table), Mode: "AccessShareLock", Rows: 1000}}
 	if s.isWrite {
 		p.Locks[0].Mode = "RowExclusiveLock"

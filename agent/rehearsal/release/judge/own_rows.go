@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -20,8 +21,9 @@ import (
 // OwnRows holds the writes to a table with its own rows, which stand for those of an application that is not known.
 type OwnRows struct {
 	workload.OwnTable
-	After  []workload.OwnWrite // empty if the table has no rows, or time has run out
-	Before []workload.OwnWrite // on the unchanged instance; only if Record.NeedsBaseline
+	IsOverdue bool                // it was not written, because the tables before it took too long
+	After     []workload.OwnWrite // empty if the table has no rows
+	Before    []workload.OwnWrite // on the unchanged instance; only if Record.NeedsBaseline
 }
 
 // NeedsBaseline reports whether the writes to a table show something that the migration may have caused.
@@ -95,10 +97,21 @@ func (r *Record) newOwnError(c ownChange) *pgconn.PgError {
 }
 
 // isTriggerFault reports whether an error comes from code, and is neither intended nor due to a setting that only the
-// application's sessions have.
-func isTriggerFault(e *pgconn.PgError) bool {
+// application's sessions have. A constraint may also reject a trigger's write on purpose, or for the lack of that setting.
+func (r *Record) isTriggerFault(c ownChange, e *pgconn.PgError) bool {
 	lacksSetting := e.Code == sqlerr.UndefinedObject && (e.Routine == "find_option" || e.Routine == "GetConfigOptionByName")
-	return e.Where != "" && !isRaised(e) && !lacksSetting
+	if e.Where == "" || isRaised(e) || lacksSetting {
+		return false
+	}
+	if !strings.HasPrefix(e.Code, "23") { // the class of constraint violations
+		return true
+	}
+
+	acceptsOtherRows := slices.ContainsFunc(c.after.Calls, func(call workload.Outcome) bool { return call.Rows > 0 })
+	readsSetting := slices.ContainsFunc(r.Schema.After(), func(o catalog.Object) bool {
+		return o.Kind == "trigger" && o.Relation == c.table && r.Schema.NamesBehind(o)["current_setting"]
+	})
+	return !acceptsOtherRows && !readsSetting
 }
 
 // isProbed reports whether a table's own rows could be written in all of some ways after the migration. Without a trigger,
@@ -126,10 +139,15 @@ func (r *Record) isProbed(table string, use activity.Use) bool {
 // checkOwnWrites judges the writes that a table rejects after the migration, other than through a faulty trigger. A known
 // statement that could not be replayed is taken to fail in the same way.
 func checkOwnWrites(j *judgment) (found findings) {
+	if i := slices.IndexFunc(j.OwnRows, func(table OwnRows) bool { return table.IsOverdue }); i >= 0 {
+		found.note(notChecked, "writes to %d tables from %s on, because those to the other tables took too long",
+			len(j.OwnRows)-i, j.OwnRows[i].Relation)
+	}
+
 	var harms []harm
 	for _, c := range j.ownChanges() {
 		err := j.newOwnError(c)
-		if err == nil || isTriggerFault(err) {
+		if err == nil || j.isTriggerFault(c, err) {
 			continue
 		}
 

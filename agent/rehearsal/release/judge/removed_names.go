@@ -1,9 +1,12 @@
 package judge
 
 import (
+	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/activity"
@@ -17,7 +20,7 @@ func checkRemovedNames(j *judgment) findings {
 	for _, o := range j.Schema.Removed {
 		if what := j.describeRemoval(o); what != "" {
 			harms = append(harms, harm{what: what, id: "drops or changes " + o.Title(), step: j.stepNaming(o),
-				tables: j.tablesBehind(o), use: activity.Any,
+				tables: j.tablesBehind(o), use: activity.Any, doubt: j.callOfUnknownSequence(o),
 				question: "Does the running version of the application need " + o.Title() + " as it is?", advice: adviceLater})
 		}
 	}
@@ -38,11 +41,18 @@ func (j *judgment) describeRemoval(o catalog.Object) string {
 		return describeMissing(o.ViewColumns, replacement.ViewColumns, "removes columns of "+o.Title())
 	case o.Kind == "type" && isReplaced:
 		return describeMissing(enumLabels(o), enumLabels(replacement), "removes values of "+o.Title())
+	case o.Kind == "function" && isReplaced:
+		return describeMissing(resultOf(o), resultOf(replacement), "changes the result of "+o.Title())
 	case isReplaced:
 	case o.Kind == "column":
 		isMissed = !j.isRelationRemoved(o)
 	case o.Kind == "table", o.Kind == "view":
-		isMissed = !slices.ContainsFunc(j.Schema.Added, func(added catalog.Object) bool { return added.Name == o.Name && added.Kind != "access to" })
+		i := slices.IndexFunc(j.Schema.Added, func(added catalog.Object) bool { return added.Name == o.Name && added.Kind != "access to" })
+		if i >= 0 {
+			return describeMissing(columnsOf(o, j.Schema.Before), columnsOf(j.Schema.Added[i], j.Schema.Added),
+				"removes columns of "+o.Title())
+		}
+		isMissed = true
 	case o.Kind == "function":
 		isMissed = !strings.Contains(o.Definition, "\n RETURNS trigger\n") && !j.hasLongerSignature(o)
 	case o.Kind == "sequence":
@@ -66,6 +76,36 @@ func (j *judgment) describeRemoval(o catalog.Object) string {
 func describeMissing(old, now []string, what string) string {
 	if slices.ContainsFunc(old, func(name string) bool { return !slices.Contains(now, name) }) {
 		return what
+	}
+	return ""
+}
+
+// columnsOf returns the names of the columns of a view, or of a table in a schema.
+func columnsOf(relation catalog.Object, schema []catalog.Object) []string {
+	names := slices.Clone(relation.ViewColumns)
+	for _, o := range schema {
+		if o.Kind == "column" && o.Relation == relation.Relation {
+			names = append(names, o.Column)
+		}
+	}
+	return names
+}
+
+// resultOf returns the names in the RETURNS clause of a function, which pg_get_functiondef writes on a line of its own.
+func resultOf(function catalog.Object) []string {
+	_, rest, _ := strings.Cut(function.Definition, "\n RETURNS ")
+	clause, _, _ := strings.Cut(rest, "\n")
+	return slices.Collect(maps.Keys(difference.NamesIn(clause)))
+}
+
+var normalizedSequenceCall = regexp.MustCompile(`(?i)\b(next|curr|set)val\s*\(\s*\$\d`)
+
+// callOfUnknownSequence describes a statement that may need an object, if that is a sequence.
+func (j *judgment) callOfUnknownSequence(o catalog.Object) string {
+	for _, s := range j.Projection.Statements {
+		if o.Kind == "sequence" && normalizedSequenceCall.MatchString(s.Text) {
+			return "a known statement calls a sequence whose name pg_stat_statements has replaced with a parameter"
+		}
 	}
 	return ""
 }

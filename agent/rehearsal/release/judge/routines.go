@@ -48,7 +48,7 @@ func checkTriggers(j *judgment) findings {
 	}
 
 	for _, c := range j.ownChanges() {
-		if err := j.newOwnError(c); err != nil && isTriggerFault(err) {
+		if err := j.newOwnError(c); err != nil && j.isTriggerFault(c, err) {
 			h := j.brokenTrigger(c.table, j.triggerOfError(c.table, err), err)
 			h.use = writeCommands[c.after.Command]
 			harms = append(harms, h)
@@ -62,6 +62,16 @@ func (j *judgment) brokenTrigger(table, trigger string, err *pgconn.PgError) har
 		step: j.stepOfTriggers(table), tables: []string{table}, question: "Does anything write to " + table + "?", advice: adviceRoutine}
 	if err.Code == sqlerr.InsufficientPrivilege {
 		h.advice = advicePrivilege
+	}
+
+	// The primary counts the writes to a renamed table under its old name, and those to a view for its tables.
+	for _, o := range j.Schema.After() {
+		if o.Name != table || o.Kind != "table" && o.Kind != "view" {
+			continue
+		}
+		if counted := j.tablesBehind(o); len(counted) > 0 {
+			h.tables = counted
+		}
 	}
 	return h
 }

@@ -1,5 +1,7 @@
 -- Returns the fields of routine for each function whose body the server does not track, and for each of its triggers.
-SELECT p.oid::regprocedure::text, proname::text, prosrc, coalesce(proargnames, '{}'),
+SELECT p.oid::regprocedure::text, proname::text, prosrc,
+       ARRAY(SELECT name FROM unnest(proargnames, proargmodes) arguments (name, mode) -- in SQL, only inputs are variables
+              WHERE name IS NOT NULL AND (lanname <> 'sql' OR coalesce(mode, 'i') NOT IN ('o', 't'))),
        coalesce((SELECT option_value FROM pg_options_to_table(proconfig) WHERE option_name = 'search_path'), ''),
        quote_ident(nspname), coalesce(tgname::text, ''), coalesce(tgrelid::regclass::text, ''), coalesce(tgtype, 0)::int
   FROM pg_proc p
