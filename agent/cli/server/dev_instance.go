@@ -32,9 +32,9 @@ type trial struct {
 
 const (
 	approverNotice = `This trial has no real second approver: dev approves as alice and as bob, and both logins are yours.`
-	trafficNotice  = `A dump has no traffic. A migration fails if it has an error, or blocks a table for over a second.
-Otherwise the verdict is unknown: only your application's statements can show that none of them breaks.
-To supply them, run the application on the primary above, or add --with 'statements=5/s: SELECT ...'.
+	trafficNotice  = `A dump has no traffic. A migration passes if it can harm nothing, and fails if it has an error, locks a
+table for over a second, loses data or breaks a trigger. If it removes a name or restricts writes, the verdict is unknown,
+with a question for you. To have statements called, add --with 'statements=5/s: SELECT ...'.
 To test queries, give --queries FILE instead of --migration. A pass holds only for this amount of data.`
 )
 

@@ -38,6 +38,8 @@ var activityCases = []struct{ known, hidden, migration, want string }{
 	{"INSERT INTO @ (owner) SELECT current_setting('app.owner')::int", "", "ALTER TABLE @ ADD n int NOT NULL DEFAULT 0", ""},
 	{"DELETE FROM @ WHERE id = 0", "INSERT INTO @_child VALUES (1)",
 		"ALTER TABLE @_child ADD n int NOT NULL DEFAULT 0; ALTER TABLE @_child ALTER n DROP DEFAULT", "unknown new-demand"},
+	{"DELETE FROM @ WHERE id = 0", "", "ALTER TABLE @_child DROP CONSTRAINT @_child_parent_fkey, ADD FOREIGN KEY (parent) REFERENCES @",
+		"unknown new-demand"},
 	{"", "UPDATE @_child SET parent = 1", `ALTER TABLE @_child RENAME TO @_new; ALTER TABLE @_new RENAME parent TO id;
 		CREATE VIEW @_child AS SELECT id AS parent FROM @_new`, "fail broken-trigger"},
 	{"", "SELECT @_same(owner) FROM @ WHERE id = 7", "DROP FUNCTION @_same", "unknown removed-name"},

@@ -31,9 +31,11 @@ func replacingTriggerFunction(body string) string {
 }
 
 const (
-	refusal      = "IF NEW.owner < 0 THEN RAISE EXCEPTION 'no'; END IF"
-	withPolicies = "ALTER TABLE @ ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON @ USING (owner > 0);"
-	withDays     = `UPDATE @ SET changed_at = timestamptz '2026-01-01' + (id > 10)::int * interval '1 day';
+	refusal       = "IF NEW.owner < 0 THEN RAISE EXCEPTION 'no'; END IF"
+	withPolicies  = "ALTER TABLE @ ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON @ USING (owner > 0);"
+	childKey      = "ADD CONSTRAINT k FOREIGN KEY (id) REFERENCES @"
+	withReference = withCounters + "ALTER TABLE @_c " + childKey
+	withDays      = `UPDATE @ SET changed_at = timestamptz '2026-01-01' + (id > 10)::int * interval '1 day';
 		CREATE TABLE @_c AS SELECT DISTINCT changed_at AS day, 0 AS n FROM @;`
 	withCounters = "CREATE TABLE @_c AS SELECT i AS id, 0 AS n FROM generate_series(1, 50) i;"
 	withFunction = `CREATE FUNCTION @_g(state text) RETURNS int LANGUAGE plpgsql AS $$
@@ -91,6 +93,16 @@ var harmCases = []struct{ setup, migration, want string }{
 		"unknown rejected-write"},
 	{"CREATE TABLE @_c (who text NOT NULL)", trigger("AFTER INSERT", "INSERT INTO @_c VALUES (current_setting('app.who', true))"),
 		"unknown rejected-write"},
+	{"", "ALTER TABLE @ ADD n int DEFAULT 0 NOT NULL; ALTER TABLE @ ALTER n DROP DEFAULT;" + trigger("BEFORE INSERT", "NEW.n := 1"), ""},
+	{"", "ALTER SEQUENCE @_id_seq RESTART", "unknown rejected-write"},
+	{"", "SELECT setval('@_id_seq', 1000)", ""},
+	{withReference + " ON DELETE CASCADE", "ALTER TABLE @_c DROP CONSTRAINT k, " + childKey, "unknown new-demand"},
+	{withReference, "ALTER TABLE @_c DROP CONSTRAINT k, " + childKey + " ON UPDATE CASCADE ON DELETE SET NULL", ""},
+	{"", "CREATE TABLE @_c (id int REFERENCES @); INSERT INTO @_c VALUES (1)", "unknown new-demand"},
+	{"", "CREATE TABLE @_c (id int REFERENCES @ ON DELETE CASCADE); INSERT INTO @_c VALUES (1)", ""},
+	{"", "CREATE TABLE @_c (id int REFERENCES @)", ""},
+	{withPolicies + "GRANT ALL ON @ TO web", "CREATE POLICY q ON @ USING (owner IN (SELECT id FROM @))", "fail row-security"},
+	{withPolicies + "GRANT ALL ON @ TO web", "CREATE POLICY q ON @ USING (owner < 0)", ""},
 	{withPolicies, "DROP POLICY p ON @", "unknown row-security"},
 	{withPolicies, "ALTER POLICY p ON @ RENAME TO q", ""},
 	{withPolicies, "DROP POLICY p ON @; ALTER TABLE @ DISABLE ROW LEVEL SECURITY", ""},
@@ -139,6 +151,8 @@ var harmCases = []struct{ setup, migration, want string }{
 	{"", "CREATE FUNCTION @_g() RETURNS text LANGUAGE plpgsql AS 'DECLARE v public.@.state%TYPE; BEGIN RETURN v; END'", ""},
 	{"", withFunction, ""},
 	{withFunction, "DROP FUNCTION @_g", "unknown removed-name"},
+	{trigger("BEFORE UPDATE", "NULL"), "DROP FUNCTION @_f CASCADE", "warning removed-name"},
+	{trigger("BEFORE UPDATE", "NULL"), "DROP TRIGGER @_t ON @", ""},
 }
 
 func TestHarmsAreFoundWithoutAnyStatement(t *testing.T) {
@@ -149,7 +163,7 @@ func TestHarmsAreFoundWithoutAnyStatement(t *testing.T) {
 	setup := "SET search_path = public;"
 	script := "BEGIN;"
 	for i, c := range harmCases {
-		names := strings.NewReplacer("@", fmt.Sprintf("t%02d", i))
+		names := strings.NewReplacer("@", fmt.Sprintf("t%03d", i))
 		setup += names.Replace(harmTableSQL + c.setup + ";")
 		script += names.Replace(c.migration + ";")
 	}
@@ -163,16 +177,19 @@ func TestHarmsAreFoundWithoutAnyStatement(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, c := range harmCases {
-		if got, causes := objectionsTo(report, fmt.Sprintf("t%02d", i)); got != c.want {
-			t.Errorf("t%02d: %s: got %q %q, want %q", i, c.migration, got, causes, c.want)
+		if got, causes := objectionsTo(report, fmt.Sprintf("t%03d", i)); got != c.want {
+			t.Errorf("t%03d: %s: got %q %q, want %q", i, c.migration, got, causes, c.want)
 		}
 	}
 }
 
-// objectionsTo returns the verdicts and checks of the findings that name a table and prevent a pass.
+// objectionsTo returns the verdicts and checks of the findings that name a table, and prevent a pass or warn of a removal.
 func objectionsTo(report *rehearsal.Report, table string) (checks string, causes []string) {
 	var found []string
 	for _, f := range report.Findings {
+		if f.Summary == "Warning" && f.Check == "removed-name" {
+			f.Verdict = "warning"
+		}
 		if f.Verdict != rehearsal.Pass && strings.Contains(f.Cause, table) {
 			found = append(found, f.Verdict+" "+f.Check)
 			causes = append(causes, f.Cause)

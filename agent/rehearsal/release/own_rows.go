@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"foreshadow/agent/orchestrator/difference"
@@ -23,7 +24,7 @@ const (
 // writeOwnRows exercises each table on which the migration can have changed the outcome of a write.
 func writeOwnRows(ctx context.Context, t *measurement) error {
 	after := t.Schema.After()
-	for _, relation := range t.Schema.ChangedWrites() {
+	for _, relation := range t.Schema.ChangedWrites(t.stepsOnSequences()) {
 		table := workload.OwnTable{Relation: relation, NewColumns: t.Schema.NewColumns(relation), Roles: t.writersOf(relation),
 			HasTriggers: slices.ContainsFunc(after, func(o catalog.Object) bool {
 				return o.Relation == relation && (o.Kind == "trigger" || o.Kind == "rule")
@@ -38,6 +39,17 @@ func writeOwnRows(ctx context.Context, t *measurement) error {
 		}
 		return err
 	})
+}
+
+// stepsOnSequences returns the text of the steps that may have moved a sequence, which the catalog does not show.
+func (t *measurement) stepsOnSequences() string {
+	var texts []string
+	for _, s := range t.Steps {
+		if s.Facts.Names.HasAny("restart", "setval") {
+			texts = append(texts, s.Text, s.SQL)
+		}
+	}
+	return strings.Join(texts, "\n")
 }
 
 // writeOwnRowsBefore repeats suspicious writes on a new copy. Most tests have none, and which tables a command changes is

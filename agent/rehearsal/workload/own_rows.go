@@ -53,6 +53,7 @@ type OwnWrite struct {
 	Command     string // INSERT, UPDATE or DELETE
 	Role        string // empty for the load's own
 	MixesValues bool   // the UPDATE gives a row the values of another one, which the application may never do
+	OmitsSerial bool   // the INSERT leaves its key to a sequence
 	Calls       []Outcome
 
 	// SharesLock is set if the writes of distant rows wait for each other, as when a trigger counts them in one row.
@@ -109,9 +110,9 @@ func planOwnWrites(ctx context.Context, o Options, table OwnTable) (writers []ow
 	}
 	defer closeSession(conn)
 
-	var inserted, assigned, unrestricted, key, unrelated string
+	var inserted, withoutSerial, assigned, unrestricted, key, unrelated string
 	err = conn.QueryRow(ctx, ownRowsSQL, table.Relation, append([]string{}, table.NewColumns...)).
-		Scan(&inserted, &assigned, &unrestricted, &key, &unrelated)
+		Scan(&inserted, &withoutSerial, &assigned, &unrestricted, &key, &unrelated)
 	if err != nil {
 		return nil, err
 	}
@@ -144,6 +145,9 @@ func planOwnWrites(ctx context.Context, o Options, table OwnTable) (writers []ow
 		}
 	}
 	add(OwnWrite{Command: "INSERT"}, inserted, rows, neighbors)
+	if withoutSerial != inserted {
+		add(OwnWrite{Command: "INSERT", OmitsSerial: true}, withoutSerial, rows, neighbors)
+	}
 	add(OwnWrite{Command: "UPDATE"}, assigned, rows, nil)
 	if table.HasTriggers {
 		add(OwnWrite{Command: "UPDATE", MixesValues: true}, unrestricted, mixed, nil)

@@ -37,8 +37,9 @@ func (s Schema) ChangedNames() []string {
 	return slices.Collect(maps.Keys(names))
 }
 
-// ChangedWrites returns the tables, qualified and quoted, on which a write can have another outcome than before.
-func (s Schema) ChangedWrites() []string {
+// ChangedWrites returns the tables, qualified and quoted, on which a write can have another outcome than before. That
+// includes those whose names occur in a text, even as a part of the name of a sequence.
+func (s Schema) ChangedWrites(text string) []string {
 	changed := map[string]bool{}
 	for _, o := range s.Added {
 		changed[o.Relation] = changed[o.Relation] || s.Restricts(o) || HidesRows(o) || o.Kind == "default"
@@ -55,7 +56,7 @@ func (s Schema) ChangedWrites() []string {
 
 	var tables []string
 	for _, o := range s.Before {
-		if o.Kind == "table" && changed[o.Relation] {
+		if o.Kind == "table" && (changed[o.Relation] || strings.Contains(text, o.RelationName)) {
 			tables = append(tables, o.Relation)
 		}
 	}

@@ -12,19 +12,26 @@ import (
 // Schema holds the copy's catalog before a migration, and its changes. A changed object is both removed and added.
 type Schema struct {
 	Before         []catalog.Object
-	Removed, Added []catalog.Object
+	Removed, Added []catalog.Object // without the parts of new relations
+	NewParts       []catalog.Object
 }
 
-// CompareSchemas returns the changes between two catalogs. It omits the parts of new relations.
+// CompareSchemas returns the changes between two catalogs.
 func CompareSchemas(before, after []catalog.Object) Schema {
 	existed := map[string]bool{}
 	for _, o := range before {
 		existed[o.Relation] = true
 	}
-	added := slices.DeleteFunc(missingFrom(before, after), func(o catalog.Object) bool {
-		return !existed[o.Relation] && o.Name != o.Relation
-	})
-	return Schema{Before: before, Removed: missingFrom(after, before), Added: added}
+
+	s := Schema{Before: before, Removed: missingFrom(after, before)}
+	for _, o := range missingFrom(before, after) {
+		if existed[o.Relation] || o.Name == o.Relation {
+			s.Added = append(s.Added, o)
+		} else {
+			s.NewParts = append(s.NewParts, o)
+		}
+	}
+	return s
 }
 
 // missingFrom returns the objects that a schema lacks or defines differently.

@@ -1,10 +1,13 @@
 package judge
 
 import (
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/postgres/catalog"
@@ -24,19 +27,26 @@ func checkDemands(j *judgment) (found findings) {
 		switch {
 		case o.Kind == "rule", j.isChangedDomain(o):
 			harms = append(harms, j.demandOf(o, activity.Writes))
-		case !isLogged || !j.Schema.Restricts(o) || j.wasImplied(o, k):
+		case !isLogged || !j.Schema.Restricts(o):
+		case j.wasImplied(o, k):
+			harms = append(harms, j.lostCascade(o)...)
 		case k.HasOnlyNewColumns():
-			if k.Kind == facts.NotNull {
+			if k.Kind == facts.NotNull && !j.isProbed(o.RelationName, activity.Inserts) { // a trigger may fill the column
 				harms = append(harms, j.demandOf(o, activity.Inserts))
 			}
 		case j.acceptsRecentWrites(k):
-			harms = append(harms, j.demandOnParent(o, k)...)
+			harms = append(harms, j.demandOnParent(o)...)
 		default:
 			harms = append(harms, j.demandOf(o, activity.Inserts|activity.Updates))
-			harms = append(harms, j.demandOnParent(o, k)...)
+			harms = append(harms, j.demandOnParent(o)...)
 		}
 	}
 
+	for _, o := range j.Schema.NewParts {
+		if o.Kind == "constraint" && j.insertsInto(o.RelationName) {
+			harms = append(harms, j.doubtKnownDeletions(j.demandOnParent(o))...)
+		}
+	}
 	for _, o := range j.rejectingTriggers() {
 		harms = append(harms, j.demandOf(o, activity.Writes))
 	}
@@ -77,17 +87,53 @@ func (j *judgment) demandOf(o catalog.Object, use activity.Use) harm {
 	return h
 }
 
+var (
+	referencedTable = regexp.MustCompile(` REFERENCES ((?:"(?:[^"]|"")+"|[^"(])+)\(`)
+	deleteAction    = regexp.MustCompile(` ON DELETE (CASCADE|SET)`)
+	keyActions      = regexp.MustCompile(` ON (UPDATE|DELETE) (CASCADE|RESTRICT|SET NULL|SET DEFAULT)`)
+)
+
 // demandOnParent returns the harm of a foreign key to those who delete the referenced rows.
-func (j *judgment) demandOnParent(o catalog.Object, k facts.Constraint) []harm {
-	if k.Referenced == "" || strings.Contains(o.Definition, " ON DELETE CASCADE") || strings.Contains(o.Definition, " ON DELETE SET ") {
+func (j *judgment) demandOnParent(o catalog.Object) []harm {
+	parent := referencedTable.FindStringSubmatch(o.Definition)
+	if parent == nil || deleteAction.MatchString(o.Definition) {
 		return nil
 	}
 
 	h := j.demandOf(o, activity.Deletes)
-	h.tables = []string{quote.Join(strings.SplitN(k.Referenced, ".", 2), ".", quote.IdentIfNeeded)}
-	h.what += ", which restricts deletions from " + h.tables[0]
-	h.question = "Does the application delete rows of " + h.tables[0] + " that are still referenced?"
+	h.tables = parent[1:]
+	h.what += ", which restricts deletions from " + parent[1]
+	h.question = "Does the application delete rows of " + parent[1] + " that are still referenced?"
+	h.advice = "Give the foreign key an ON DELETE action, or first deploy a version that deletes the referencing rows."
 	return []harm{h}
+}
+
+// lostCascade returns the harm of a foreign key that replaces one with an action for deletions.
+func (j *judgment) lostCascade(o catalog.Object) []harm {
+	hadAction := slices.ContainsFunc(j.Schema.Removed, func(old catalog.Object) bool {
+		return old.Relation == o.Relation && conditionOf(old) == conditionOf(o) && deleteAction.MatchString(old.Definition)
+	})
+	if !hadAction {
+		return nil
+	}
+	return j.doubtKnownDeletions(j.demandOnParent(o))
+}
+
+// doubtKnownDeletions is for references that the running application has had no reason to delete itself. A replayed DELETE
+// may succeed only because nothing refers to its rows.
+func (j *judgment) doubtKnownDeletions(harms []harm) []harm {
+	for i, h := range harms {
+		if writers := j.knownWriters(h.tables[0], activity.Deletes); len(writers) > 0 {
+			harms[i].doubt = "the application sends " + writers[0].query.Subject
+		}
+	}
+	return harms
+}
+
+func (r *Record) insertsInto(table string) bool {
+	return slices.ContainsFunc(r.Steps, func(s Step) bool {
+		return slices.ContainsFunc(s.Facts.Writes, func(w facts.Write) bool { return w.Inserts && w.Table == table })
+	})
 }
 
 // loggedConstraint returns the constraint that a step has added as an object. An object that has only followed a change
@@ -106,25 +152,25 @@ func (r *Record) loggedConstraint(o catalog.Object) (facts.Constraint, bool) {
 
 // wasImplied reports whether the earlier schema already made the same demand, perhaps under another name or NOT VALID.
 func (r *Record) wasImplied(o catalog.Object, k facts.Constraint) bool {
-	condition := func(o catalog.Object) string {
-		_, definition, _ := strings.Cut(o.Definition, " ADD CONSTRAINT "+strings.TrimPrefix(o.Name, o.Relation+".")+" ")
-		definition, _, _ = strings.Cut(strings.TrimSuffix(definition, " NOT VALID"), " ON DELETE CASCADE")
-		return definition
-	}
-
 	return slices.ContainsFunc(r.Schema.Before, func(old catalog.Object) bool {
 		switch {
 		case old.Relation != o.Relation:
 			return false
 		case k.Kind == facts.NotNull:
-			return old.Title() == o.Title() || condition(old) == "CHECK (("+k.Expression+"))"
+			return old.Title() == o.Title() || conditionOf(old) == "CHECK (("+k.Expression+"))"
 		case k.Kind == facts.Unique:
 			hasOtherColumn := slices.ContainsFunc(old.IndexColumns, func(name string) bool { return !slices.Contains(o.IndexColumns, name) })
 			hasExpression := strings.Contains(o.IndexKey, "(") || old.IndexPredicate != ""
 			return old.IsUnique && !k.NullsAreEqual && (replacing(o)(old) || !hasOtherColumn && !hasExpression)
 		}
-		return old.Kind == "constraint" && condition(old) == condition(o)
+		return old.Kind == "constraint" && conditionOf(old) == conditionOf(o)
 	})
+}
+
+// conditionOf returns what a constraint demands of the rows of its own table.
+func conditionOf(o catalog.Object) string {
+	_, definition, _ := strings.Cut(o.Definition, " ADD CONSTRAINT "+strings.TrimPrefix(o.Name, o.Relation+".")+" ")
+	return keyActions.ReplaceAllString(strings.TrimSuffix(definition, " NOT VALID"), "")
 }
 
 // acceptsRecentWrites reports whether the change log, which has the writes of all statements, has judged a constraint.
@@ -193,8 +239,26 @@ func checkRowSecurity(j *judgment) findings {
 			add("drops or changes", o)
 		}
 	}
-	return j.weigh(rehearsal.Unknown, "the migration may hide rows from the application", harms)
+	return append(j.weigh(rehearsal.Fail, "the migration breaks a policy", j.recursivePolicies()),
+		j.weigh(rehearsal.Unknown, "the migration may hide rows from the application", harms)...)
 }
+
+// recursivePolicies returns the harms of policies that read their own table. The server then rejects a role's statements
+// before it looks at any row.
+func (j *judgment) recursivePolicies() (harms []harm) {
+	for _, c := range j.ownChanges() {
+		if err := c.after.Calls[0].Err; isRecursion(err) && !isRecursion(c.before.Calls[0].Err) {
+			h := c.harm(fmt.Sprintf("makes %s fail: %s", c, Refusal(err)), "breaks a policy of "+c.table,
+				"Let the policy read its own table through a SECURITY DEFINER function.")
+			h.use = activity.Any
+			h.doubt = j.roleThatWasNotReplayed(difference.LastName(c.table))
+			harms = append(harms, h)
+		}
+	}
+	return uniqueHarms(harms)
+}
+
+func isRecursion(e *pgconn.PgError) bool { return e != nil && e.Code == "42P17" }
 
 // roleThatWasNotReplayed describes a statement on a table whose calls did not meet the policies for its role, if there is one.
 func (j *judgment) roleThatWasNotReplayed(table string) string {

@@ -25,7 +25,11 @@ func checkDroppedIndexes(j *judgment) findings {
 		h := harm{what: "drops " + o.Title(), id: "drops or changes " + o.Title(), step: j.stepNaming(o),
 			tables: []string{o.Relation}, index: indexName(o),
 			question: "Does a statement of the application need " + o.Title() + "?", advice: adviceIndex}
+		if _, isReplaced := j.Schema.Replacement(o); isReplaced {
+			h.what = "changes the definition of " + o.Title()
+		}
 		if o.IsUnique {
+			h.question = "Does a statement of the application need " + o.Title() + " as it is, perhaps for ON CONFLICT?"
 			h.use = activity.Inserts
 		}
 		harms = append(harms, h)

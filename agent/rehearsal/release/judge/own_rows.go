@@ -64,7 +64,8 @@ func (r *Record) ownChanges() (changes []ownChange) {
 	for _, table := range r.OwnRows {
 		for _, after := range table.After {
 			i := slices.IndexFunc(table.Before, func(before workload.OwnWrite) bool {
-				return before.Command == after.Command && before.Role == after.Role && before.MixesValues == after.MixesValues
+				isSameForm := before.MixesValues == after.MixesValues && before.OmitsSerial == after.OmitsSerial
+				return before.Command == after.Command && before.Role == after.Role && isSameForm
 			})
 			if i >= 0 {
 				changes = append(changes, ownChange{table.Relation, table.Before[i], after})
@@ -107,11 +108,14 @@ func (r *Record) isTriggerFault(c ownChange, e *pgconn.PgError) bool {
 		return true
 	}
 
-	acceptsOtherRows := slices.ContainsFunc(c.after.Calls, func(call workload.Outcome) bool { return call.Rows > 0 })
 	readsSetting := slices.ContainsFunc(r.Schema.After(), func(o catalog.Object) bool {
 		return o.Kind == "trigger" && o.Relation == c.table && r.Schema.NamesBehind(o)["current_setting"]
 	})
-	return !acceptsOtherRows && !readsSetting
+	return !hasWritten(c.after) && !readsSetting
+}
+
+func hasWritten(w workload.OwnWrite) bool {
+	return slices.ContainsFunc(w.Calls, func(call workload.Outcome) bool { return call.Rows > 0 })
 }
 
 // isProbed reports whether a table's own rows could be written in all of some ways after the migration. Without a trigger,
@@ -127,7 +131,7 @@ func (r *Record) isProbed(table string, use activity.Use) bool {
 			written = activity.Deletes
 		}
 		for _, w := range own.After {
-			if slices.ContainsFunc(w.Calls, func(call workload.Outcome) bool { return call.Rows > 0 }) {
+			if hasWritten(w) {
 				written |= writeCommands[w.Command]
 			}
 		}
@@ -147,13 +151,15 @@ func checkOwnWrites(j *judgment) (found findings) {
 	var harms []harm
 	for _, c := range j.ownChanges() {
 		err := j.newOwnError(c)
-		if err == nil || j.isTriggerFault(c, err) {
+		if err == nil || j.isTriggerFault(c, err) || isRecursion(err) {
 			continue
 		}
 
 		h := c.harm(fmt.Sprintf("makes %s fail for the table's own rows: %s", c, Refusal(err)), "rejects "+c.after.Command+" on "+c.table, adviceRelax)
 		if err.Code == notNullViolation {
 			h.advice = adviceDefault
+		} else if err.Code == uniqueViolation && c.after.OmitsSerial {
+			h.advice = "End the migration with setval, so that the table's sequence is ahead of its keys."
 		}
 		writers := slices.DeleteFunc(j.knownWriters(c.table, h.use), func(s judgedStatement) bool { return s.verdict != rehearsal.Unknown })
 		isRequiredColumn := err.Code == notNullViolation && slices.ContainsFunc(j.Schema.Added, func(o catalog.Object) bool {
@@ -212,7 +218,8 @@ func uniqueHarms(harms []harm) (unique []harm) {
 func checkSharedRows(j *judgment) findings {
 	var harms []harm
 	for _, c := range j.ownChanges() {
-		if c.after.SharesLock && !c.before.SharesLock {
+		// A write that failed before the migration may not have reached the same lock.
+		if c.after.SharesLock && !c.before.SharesLock && hasWritten(c.before) {
 			h := c.harm("makes each "+c.String()+" lock something that the writers of unrelated rows need too, such as a counter",
 				"shares a lock among the writers of "+c.table,
 				"Let the trigger insert a row for each change, and add them up later, or defer it to the end of the transaction.")

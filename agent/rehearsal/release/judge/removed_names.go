@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -15,16 +16,29 @@ import (
 )
 
 // checkRemovedNames asks who uses the tables, views, columns, functions and types that disappear or change their type.
-func checkRemovedNames(j *judgment) findings {
+// Nothing fails for the lack of a trigger, but CASCADE can drop one unnoticed.
+func checkRemovedNames(j *judgment) (found findings) {
 	var harms []harm
 	for _, o := range j.Schema.Removed {
+		if j.isTriggerLost(o) {
+			found.note(warning, "%s no longer runs, although no step names it", o.Title())
+		}
 		if what := j.describeRemoval(o); what != "" {
 			harms = append(harms, harm{what: what, id: "drops or changes " + o.Title(), step: j.stepNaming(o),
 				tables: j.tablesBehind(o), use: activity.Any, doubt: j.callOfUnknownSequence(o),
 				question: "Does the running version of the application need " + o.Title() + " as it is?", advice: adviceLater})
 		}
 	}
-	return j.weigh(rehearsal.Unknown, "the application may use what the migration removes", harms)
+	return append(found, j.weigh(rehearsal.Unknown, "the application may use what the migration removes", harms)...)
+}
+
+func (r *Record) isTriggerLost(o catalog.Object) bool {
+	if o.Kind != "trigger" || r.isRelationRemoved(o) {
+		return false
+	}
+	_, isReplaced := r.Schema.Replacement(o)
+	isNamed := func(s Step) bool { return difference.NamesIn(s.Text)[difference.LastName(o.Name)] } // its facts have it anyway
+	return !isReplaced && !slices.ContainsFunc(r.Steps, isNamed)
 }
 
 // describeRemoval returns how an application could miss a removed object, or "" if it cannot.
@@ -35,7 +49,7 @@ func (j *judgment) describeRemoval(o catalog.Object) string {
 	case o.Partition || j.isAcknowledged(o): // the rows of a partition are compared with those of its table
 	case o.Kind == "column" && isReplaced:
 		if j.changesValueType(o, replacement) {
-			return "changes the type of " + o.Title()
+			return fmt.Sprintf("changes the type of %s from %s to %s", o.Title(), typeOf(o), typeOf(replacement))
 		}
 	case o.Kind == "view" && isReplaced:
 		return describeMissing(o.ViewColumns, replacement.ViewColumns, "removes columns of "+o.Title())
@@ -71,6 +85,12 @@ func (j *judgment) describeRemoval(o catalog.Object) string {
 		return "renames " + o.Title()
 	}
 	return "drops " + o.Title()
+}
+
+// typeOf returns the type of a column, with its collation unless that is the default.
+func typeOf(column catalog.Object) string {
+	_, name, _ := strings.Cut(column.Alter, " TYPE ")
+	return strings.TrimSuffix(name, ` COLLATE "default"`)
 }
 
 func describeMissing(old, now []string, what string) string {

@@ -1,7 +1,9 @@
 -- Describes table $1 for writes with its own rows, without the columns $2. It returns the columns that an INSERT gives,
--- those that an UPDATE can assign, those of them that are neither keys nor references, the primary key, and a condition
--- that the rows t and newest refer to nothing in common. A column that begins an index may be an undeclared reference.
+-- those of them that no sequence fills, those that an UPDATE can assign, those of them that are neither keys nor references,
+-- the primary key, and a condition that the rows t and newest refer to nothing in common. A column that begins an index
+-- may be an undeclared reference.
 SELECT coalesce(string_agg(name, ', ' ORDER BY attnum), ''),
+       coalesce(string_agg(name, ', ' ORDER BY attnum) FILTER (WHERE pg_get_serial_sequence($1::regclass::text, attname) IS NULL), ''),
        coalesce(string_agg(name, ', ' ORDER BY attnum) FILTER (WHERE attidentity <> 'a'), ''),
        coalesce(string_agg(name, ', ' ORDER BY attnum) FILTER (WHERE attidentity <> 'a' AND NOT is_key AND NOT is_reference), ''),
        coalesce((SELECT pg_get_indexdef(indexrelid, 1, false) FROM pg_index WHERE indrelid = $1::regclass AND indisprimary), ''),
