@@ -159,7 +159,7 @@ func (a *Account) onAllTables(use Use) Evidence {
 			return e
 		}
 	}
-	return Evidence{true, "no known statement needs it, and they explain the counters of all tables"}
+	return Evidence{true, "no known statement needs it, and they explain the primary's counters of all tables"}
 }
 
 // balance holds the counted and the explained work on some relations in one period.
@@ -211,8 +211,8 @@ func (b balance) compare(use Use) Evidence {
 		b.period += ", apart from scans that the checks of foreign keys can explain"
 	}
 	if b.calls == 0 {
-		return Evidence{true, fmt.Sprintf("the counters of %s show no %s by the application %s", b.name, what, b.period)}
+		return Evidence{true, fmt.Sprintf("the primary's counters of %s show no %s by the application %s", b.name, what, b.period)}
 	}
-	return Evidence{true, fmt.Sprintf("%.0f calls of known statements explain the %s that the counters of %s show %s",
+	return Evidence{true, fmt.Sprintf("%.0f calls of known statements explain the %s that the primary's counters of %s show %s",
 		b.calls, what, b.name, b.period)}
 }

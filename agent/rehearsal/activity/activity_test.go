@@ -72,6 +72,7 @@ func TestCountersAreExplainedOnlyByTheWorkOfKnownStatements(t *testing.T) {
 		{"one unknown update", day(counters{Scans: 1000, Updates: 1001}, called(update, 1000)), Updates, false},
 		{"one unknown deletion", day(counters{Deletes: 1}), Deletes, false},
 		{"insert beside an unknown reader", day(counters{Scans: 1000, Inserts: 1000}, called(insert, 1000)), Any, false},
+		{"truncated insert", day(counters{Inserts: 1000}, called(insert+", ($2), ($3 ...", 1000)), Any, true},
 		{"statement that names a partition", day(counters{Scans: 1000}, called("TABLE orders_1", 1000)), Any, true},
 		{"statement on another schema", day(counters{Scans: 1000}, called("TABLE old.orders", 1000)), Any, false},
 		{"statement without a text", day(counters{Scans: 1000}, called("", 1000)), Any, false},

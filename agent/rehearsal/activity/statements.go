@@ -60,7 +60,7 @@ func addUpStatements(r Record, relations map[string]catalog.Activity, replays ma
 	total = ledger{relations: map[string]work{}, writers: map[string]float64{}}
 	recent = ledger{relations: map[string]work{}, writers: map[string]float64{}}
 	for _, u := range r.Now.Usage {
-		parsed, _ := statement.Parse(u.Text) // a text that cannot be parsed explains nothing
+		parsed, _ := statement.Describe(u.Text) // a text that cannot be parsed explains nothing
 		s := knownStatement{Statement: parsed, replay: replays[u.Fingerprint]}
 		s.resolve(byName, relations)
 		total.add(s, u)

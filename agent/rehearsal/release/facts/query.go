@@ -27,7 +27,7 @@ type Query struct {
 
 // ParseQuery returns the facts about a text from pg_stat_statements.
 func ParseQuery(text string) Query {
-	s, err := statement.Parse(text)
+	s, err := statement.Describe(text)
 	q := Query{Names: difference.NamesIn(text), Subject: load.Subject(s),
 		IsParsed:    err == nil && (s.Kind == statement.Read || s.Kind == statement.Write),
 		Inserts:     s.Command == "INSERT" || s.Command == "MERGE",

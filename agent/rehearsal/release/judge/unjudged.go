@@ -73,12 +73,22 @@ func (j *judgment) doubtWholeLoad() (cause, action string) {
 }
 
 // doubtChangedTables compares the poorly replayed statements only with the others that use what the migration touches, so
-// that the rest of the load makes no difference.
+// that the rest of the load makes no difference. One that could use it only through code that has not run, as in a procedure,
+// counts if it takes much of the primary's time.
 func (j *judgment) doubtChangedTables() (cause, action string) {
+	var total float64
+	for _, s := range j.covered.byIndex {
+		total += s.time
+	}
+
 	var poor, all float64
 	var worst judgedStatement
+	touched := j.touchedNames()
 	for _, i := range slices.Sorted(maps.Keys(j.covered.byIndex)) {
 		s := j.covered.byIndex[i]
+		if s.verdict == rehearsal.Unknown && !touched.HasAny(s.query.Tables...) && s.time < (1-minJudgedShare)*total {
+			continue
+		}
 		if j.influences[i] != untouched {
 			all += s.time
 		}
