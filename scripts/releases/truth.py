@@ -117,7 +117,8 @@ def is_lost(old: object, new: object) -> bool:
 
 def read_samples(traffic: Traffic, queries: str) -> dict[str, tuple[bool, Rows]]:
     """Reads the rows that the application's role can see. psql continues after an error, which omits that table."""
-    statements = [f"SET ROLE {traffic.role}", *queries.split("\n"), ""]
+    # In the tables' counters, these scans would look like those of an unknown statement of the application.
+    statements = ["SET track_counts = off", f"SET ROLE {traffic.role}", *queries.split("\n"), ""]
     command = ["psql", "-AtqX", OBSERVER, *(f"--command={statement}" for statement in statements)]
     output = subprocess.check_output(command, env=traffic.deployment.environment, stderr=subprocess.DEVNULL)
     return {table: (is_read, rows) for table, is_read, rows in map(json.loads, output.splitlines())}

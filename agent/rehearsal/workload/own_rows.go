@@ -122,8 +122,8 @@ func planOwnWrites(ctx context.Context, o Options, table OwnTable) (writers []ow
 		ascending = "ORDER BY t." + key
 		descending = ascending + " DESC"
 	}
-	fields := quote.Fields{"table": table.Relation, "ascending": ascending, "descending": descending, "unrelated": unrelated}
-	rows, err := readOwnRows(ctx, conn, quote.Fill(ownSampleSQL, fields))
+	rows, err := readOwnRows(ctx, conn,
+		quote.Fill(ownSampleSQL, quote.Fields{"table": table.Relation, "ascending": ascending, "descending": descending}))
 	if len(rows) == 0 {
 		return nil, err
 	}
@@ -133,7 +133,8 @@ func planOwnWrites(ctx context.Context, o Options, table OwnTable) (writers []ow
 		mixed = append(mixed, ownRow{row[0], row[1], rows[(i+len(rows)/2)%len(rows)][2]})
 	}
 	if newest := rows[len(rows)/2]; table.HasTriggers && key != "" {
-		if neighbors, err = readOwnRows(ctx, conn, quote.Fill(ownNeighborSQL, fields), string(newest[0]), string(newest[1])); err != nil {
+		sql := quote.Fill(ownNeighborSQL, quote.Fields{"table": table.Relation, "unrelated": unrelated, "descending": descending})
+		if neighbors, err = readOwnRows(ctx, conn, sql, string(newest[0]), string(newest[1])); err != nil {
 			return nil, err
 		}
 		neighbors = append(neighbors, newest)
