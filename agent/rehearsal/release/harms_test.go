@@ -132,6 +132,7 @@ var harmCases = []struct{ setup, migration, want string }{
 	{withCounters + "UPDATE @ SET owner = 50 WHERE id > 10", trigger("AFTER INSERT", "UPDATE @_c SET n = n + 1 WHERE id = NEW.owner"), ""},
 	{withCounters, trigger("AFTER UPDATE", "UPDATE @_c SET n = n + 1 WHERE id = 1 AND NEW.state <> OLD.state"), "fail shared-row"},
 	{withCounters, trigger("AFTER UPDATE", "UPDATE @_c SET n = n + 1 WHERE id IN (OLD.owner, NEW.owner)"), ""},
+	{withCounters + "UPDATE @ SET state = id", trigger("AFTER UPDATE", "UPDATE @_c SET n = 1 WHERE id::text IN (OLD.state, NEW.state)"), ""},
 	{"CREATE TABLE @_c (who text NOT NULL)", trigger("AFTER INSERT", "INSERT INTO @_c VALUES (NULL)"), "fail broken-trigger"},
 	{"", trigger("BEFORE UPDATE", "IF to_jsonb(NEW) ? 'updated_at' THEN NEW.updated_at := now(); END IF"), ""},
 	{trigger("BEFORE UPDATE", "NULL"), replacingTriggerFunction(`#variable_conflict use_column

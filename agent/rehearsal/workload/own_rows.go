@@ -1,10 +1,12 @@
 package workload
 
 import (
+	"bytes"
 	"context"
 	_ "embed"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -263,8 +265,8 @@ func (w ownWriter) sharesLock(ctx context.Context, o Options, first *pgx.Conn) (
 
 	pairs := 0
 	for i, row := range w.rows[:len(w.rows)/2] {
-		distant := w.rows[i+len(w.rows)/2]
-		if string(row[2]) == string(distant[2]) { // the table has a single row
+		distant := w.rows[len(w.rows)-1-i]                       // not the row whose values it takes, because they would then have some in common
+		if slices.EqualFunc(row[:2], distant[:2], bytes.Equal) { // the table has too few rows
 			continue
 		}
 		if waits, err := w.waitsFor(ctx, o, first, row, distant); !waits || err != nil {
