@@ -52,6 +52,8 @@ const (
 	fullPeriod = 24 * time.Hour
 	// reportDelay is how much later than pg_stat_statements the counters can show the work of a busy session.
 	reportDelay = 2 * time.Second
+	// unreportedRows stands for the same delay in a session that writes in short bursts.
+	unreportedRows = 5
 
 	// Index builds, dumps and the agent's copy scan even an unused table, and the agent looks up its key every hour. The
 	// loading of a database, which precedes the agent, adds more.
@@ -197,6 +199,9 @@ func (b balance) compare(use Use) Evidence {
 		{Deletes, "deleted rows", b.counted.Deletes, b.known.Deletes, b.backgroundRows},
 		{Scans, "scans", b.counted.Scans, b.known.Scans, b.background},
 	} {
+		if c.use != Scans && c.known > 0 {
+			c.allowed += unreportedRows
+		}
 		if use&c.use != 0 && b.unbounded&c.use == 0 && c.counted > c.known+c.allowed {
 			return Evidence{false, fmt.Sprintf("the known statements explain only %.0f of the %.0f %s of %s %s",
 				c.known, c.counted, c.what, b.name, b.period)}

@@ -56,7 +56,7 @@ type Probe struct {
 	Columns    []Column
 	Locks      []RelationLock // including those taken through views, triggers and foreign keys
 	Calls      []Outcome
-	Counters   map[string]catalog.Counters // per call, by the qualified name of a table or an index
+	Counters   map[string]catalog.Counters // scans and inserts per call, by the qualified name of a table or an index
 	Deferred   bool                        // deferred constraints were not checked
 
 	// Role made the calls. It is empty for the load's own role. Of several callers, it is the one with the most

@@ -169,16 +169,13 @@ func scansOf(p *workload.Probe) map[string]float64 {
 	return scans
 }
 
-// possibleWrites returns the ways in which a statement writes to a table that it has locked for that. If its calls have
-// changed no row, a cascade or a trigger may find some on the primary.
-func possibleWrites(counted catalog.Counters) (use activity.Use) {
-	for write, rows := range map[activity.Use]float64{activity.Inserts: counted.Inserts, activity.Updates: counted.Updates,
-		activity.Deletes: counted.Deletes} {
-		if rows > 0 {
-			use |= write
-		}
+// possibleWrites returns the ways in which a statement writes to a table that it has locked for that. A cascade or an upsert
+// may find rows on the primary although the calls have found none.
+func possibleWrites(counted catalog.Counters) activity.Use {
+	if counted.Inserts > 0 {
+		return activity.Writes
 	}
-	return cmp.Or(use, activity.Updates|activity.Deletes)
+	return activity.Updates | activity.Deletes
 }
 
 // tablesBehind returns the tables whose counters show the use of an object. A view or a function has none of its own.
