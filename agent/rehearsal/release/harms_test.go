@@ -94,6 +94,8 @@ var harmCases = []struct{ setup, migration, want string }{
 	{"CREATE TABLE @_c (who text NOT NULL)", trigger("AFTER INSERT", "INSERT INTO @_c VALUES (current_setting('app.who', true))"),
 		"unknown rejected-write"},
 	{"", "ALTER TABLE @ ADD n int DEFAULT 0 NOT NULL; ALTER TABLE @ ALTER n DROP DEFAULT;" + trigger("BEFORE INSERT", "NEW.n := 1"), ""},
+	{"", "ALTER TABLE @ ADD n int DEFAULT 0 NOT NULL; ALTER TABLE @ ALTER n DROP DEFAULT;" +
+		trigger("BEFORE INSERT", "NEW.n := nullif(NEW.owner, 50)"), "unknown rejected-write"},
 	{"", "ALTER SEQUENCE @_id_seq RESTART", "unknown rejected-write"},
 	{"", "SELECT setval('@_id_seq', 1000)", ""},
 	{withReference + " ON DELETE CASCADE", "ALTER TABLE @_c DROP CONSTRAINT k, " + childKey, "unknown new-demand"},

@@ -165,7 +165,9 @@ func checkOwnWrites(j *judgment) (found findings) {
 		isRequiredColumn := err.Code == notNullViolation && slices.ContainsFunc(j.Schema.Added, func(o catalog.Object) bool {
 			return o.Kind == "not-null constraint" && o.Relation == c.table && o.Column == err.ColumnName && j.Schema.Restricts(o)
 		})
-		isAskedAlready := isRequiredColumn || isRaised(err) && j.stepOfTriggers(c.table) != noStep // by checkDemands
+		// checkDemands asks about a new trigger, and about a required column unless a trigger has filled it for some row.
+		isAskedAlready := isRequiredColumn && !j.isProbed(difference.LastName(c.table), activity.Inserts) ||
+			isRaised(err) && j.stepOfTriggers(c.table) != noStep
 		switch {
 		case len(writers) > 0 && err.Where == "":
 			found.add(objectToWriter("the migration breaks or slows down the application", h, writers[0]))
