@@ -96,6 +96,7 @@ var harmCases = []struct{ setup, migration, want string }{
 	{"", "ALTER TABLE @ ADD n int DEFAULT 0 NOT NULL; ALTER TABLE @ ALTER n DROP DEFAULT;" + trigger("BEFORE INSERT", "NEW.n := 1"), ""},
 	{"", "ALTER TABLE @ ADD n int DEFAULT 0 NOT NULL; ALTER TABLE @ ALTER n DROP DEFAULT;" +
 		trigger("BEFORE INSERT", "NEW.n := nullif(NEW.owner, 50)"), "unknown rejected-write"},
+	{"", "CREATE TABLE @_c (note text CHECK (note <> ' REFERENCES @(id)')); INSERT INTO @_c VALUES ('')", ""},
 	{"", "ALTER SEQUENCE @_id_seq RESTART", "unknown rejected-write"},
 	{"", "SELECT setval('@_id_seq', 1000)", ""},
 	{withReference + " ON DELETE CASCADE", "ALTER TABLE @_c DROP CONSTRAINT k, " + childKey, "unknown new-demand"},

@@ -87,23 +87,17 @@ func (j *judgment) demandOf(o catalog.Object, use activity.Use) harm {
 	return h
 }
 
-var (
-	referencedTable = regexp.MustCompile(` REFERENCES ((?:"(?:[^"]|"")+"|[^"(])+)\(`)
-	deleteAction    = regexp.MustCompile(` ON DELETE (CASCADE|SET)`)
-	keyActions      = regexp.MustCompile(` ON (UPDATE|DELETE) (CASCADE|RESTRICT|SET NULL|SET DEFAULT)`)
-)
-
 // demandOnParent returns the harm of a foreign key to those who delete the referenced rows.
 func (j *judgment) demandOnParent(o catalog.Object) []harm {
-	parent := referencedTable.FindStringSubmatch(o.Definition)
-	if parent == nil || deleteAction.MatchString(o.Definition) {
+	key, isKey := facts.ReferenceOf(o)
+	if !isKey || key.HasDeleteAction {
 		return nil
 	}
 
 	h := j.demandOf(o, activity.Deletes)
-	h.tables = parent[1:]
-	h.what += ", which restricts deletions from " + parent[1]
-	h.question = "Does the application delete rows of " + parent[1] + " that are still referenced?"
+	h.tables = []string{key.Parent}
+	h.what += ", which restricts deletions from " + key.Parent
+	h.question = "Does the application delete rows of " + key.Parent + " that are still referenced?"
 	h.advice = "Give the foreign key an ON DELETE action, or first deploy a version that deletes the referencing rows."
 	return []harm{h}
 }
@@ -111,7 +105,11 @@ func (j *judgment) demandOnParent(o catalog.Object) []harm {
 // lostCascade returns the harm of a foreign key that replaces one with an action for deletions.
 func (j *judgment) lostCascade(o catalog.Object) []harm {
 	hadAction := slices.ContainsFunc(j.Schema.Removed, func(old catalog.Object) bool {
-		return old.Relation == o.Relation && conditionOf(old) == conditionOf(o) && deleteAction.MatchString(old.Definition)
+		if old.Relation != o.Relation {
+			return false
+		}
+		key, _ := facts.ReferenceOf(old)
+		return key.HasDeleteAction && key.Condition == conditionOf(o)
 	})
 	if !hadAction {
 		return nil
@@ -169,8 +167,11 @@ func (r *Record) wasImplied(o catalog.Object, k facts.Constraint) bool {
 
 // conditionOf returns what a constraint demands of the rows of its own table.
 func conditionOf(o catalog.Object) string {
+	if key, isKey := facts.ReferenceOf(o); isKey {
+		return key.Condition
+	}
 	_, definition, _ := strings.Cut(o.Definition, " ADD CONSTRAINT "+strings.TrimPrefix(o.Name, o.Relation+".")+" ")
-	return keyActions.ReplaceAllString(strings.TrimSuffix(definition, " NOT VALID"), "")
+	return strings.TrimSuffix(definition, " NOT VALID")
 }
 
 // acceptsRecentWrites reports whether the change log, which has the writes of all statements, has judged a constraint.
