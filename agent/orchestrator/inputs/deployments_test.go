@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -26,6 +27,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/shadow"
+	"foreshadow/cluster/pace/pacetest"
 	sqlcatalog "foreshadow/sql/catalog"
 )
 
@@ -144,6 +146,11 @@ func (d *deployed) checkChangeCounts(t *testing.T) {
 	source, err := d.builder.Sources("shop")
 	requireNoError(t, err)
 	log := source.Store.(builder.ChangeLog)
+
+	// Until a new partition is copied, its changes are not logged. It counts as rewritten afterward.
+	pacetest.Eventually(t, "the copy of the new partition", func() bool {
+		return slices.Contains(source.Store.(seedStore).RewrittenSince(0), "public.events_2")
+	})
 	log.WaitCurrent(t.Context())
 	since, _, err := log.Position(t.Context())
 	requireNoError(t, err)
