@@ -27,6 +27,7 @@ type tableState struct {
 	Attempts, Writes, Deletes      int64    // in rows; only Writes omits those that were rolled back
 	Updates, Analyses              int64
 	Columns                        []columnState
+	SequencePosition               float64 // rises whenever one of its own sequences returns a value
 }
 
 type columnState struct {
@@ -44,6 +45,7 @@ const flushStatisticsSQL = `SELECT pg_terminate_backend(pid, 10000) FROM pg_stat
 type lossWatch struct {
 	instance []tableState // before it was copied
 	before   []tableState // on the copy
+	rekeyed  []uint32     // the tables whose sequences may now return keys that exist
 }
 
 func readTableStates(ctx context.Context, server *host.Lease) ([]tableState, error) {
@@ -78,6 +80,9 @@ func (w *lossWatch) record(ctx context.Context, t *measurement) error {
 		c := newTableComparison(before, tables)
 		t.rowLocks.addUncounted(t.Holds, c.before, c.after)
 		all = append(all, c)
+		if c.after.SequencePosition < c.before.SequencePosition || t.InsertsInto(before.Name) {
+			w.rekeyed = append(w.rekeyed, before.OID)
+		}
 		if c.needsScan() {
 			scanned = append(scanned, c)
 		}
@@ -140,6 +145,7 @@ func (w *lossWatch) compare(ctx context.Context, t *measurement, scanned []*tabl
 		current := c.before.findIn(tables)
 		current.Writes = copied.Writes // ANALYZE changes it
 		current.Analyses = copied.Analyses
+		current.SequencePosition = copied.SequencePosition
 		if !reflect.DeepEqual(copied, current) {
 			c.Err = errors.New("the table changed on the instance during the test")
 		}

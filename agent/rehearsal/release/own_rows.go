@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"foreshadow/agent/orchestrator/difference"
@@ -24,7 +23,7 @@ const (
 // writeOwnRows exercises each table on which the migration can have changed the outcome of a write.
 func writeOwnRows(ctx context.Context, t *measurement) error {
 	after := t.Schema.After()
-	for _, relation := range t.Schema.ChangedWrites(t.stepsOnSequences()) {
+	for _, relation := range t.Schema.ChangedWrites(t.losses.rekeyed) {
 		table := workload.OwnTable{Relation: relation, NewColumns: t.Schema.NewColumns(relation), Roles: t.writersOf(relation),
 			HasTriggers: slices.ContainsFunc(after, func(o catalog.Object) bool {
 				return o.Relation == relation && (o.Kind == "trigger" || o.Kind == "rule")
@@ -39,17 +38,6 @@ func writeOwnRows(ctx context.Context, t *measurement) error {
 		}
 		return err
 	})
-}
-
-// stepsOnSequences returns the text of the steps that may have moved a sequence, which the catalog does not show.
-func (t *measurement) stepsOnSequences() string {
-	var texts []string
-	for _, s := range t.Steps {
-		if s.Facts.Names.HasAny("restart", "setval") {
-			texts = append(texts, s.Text, s.SQL)
-		}
-	}
-	return strings.Join(texts, "\n")
 }
 
 // writeOwnRowsBefore repeats suspicious writes on a new copy. Most tests have none, and which tables a command changes is

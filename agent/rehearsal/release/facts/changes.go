@@ -38,8 +38,8 @@ func (s Schema) ChangedNames() []string {
 }
 
 // ChangedWrites returns the tables, qualified and quoted, on which a write can have another outcome than before. That
-// includes those whose names occur in a text, even as a part of the name of a sequence.
-func (s Schema) ChangedWrites(text string) []string {
+// includes some tables, given by their OIDs, with a change that the catalog does not show.
+func (s Schema) ChangedWrites(included []uint32) []string {
 	changed := map[string]bool{}
 	for _, o := range s.Added {
 		changed[o.Relation] = changed[o.Relation] || s.Restricts(o) || HidesRows(o) || o.Kind == "default"
@@ -56,7 +56,7 @@ func (s Schema) ChangedWrites(text string) []string {
 
 	var tables []string
 	for _, o := range s.Before {
-		if o.Kind == "table" && (changed[o.Relation] || strings.Contains(text, o.RelationName)) {
+		if o.Kind == "table" && (changed[o.Relation] || slices.Contains(included, o.OID)) {
 			tables = append(tables, o.Relation)
 		}
 	}

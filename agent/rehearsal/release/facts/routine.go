@@ -2,12 +2,22 @@ package facts
 
 import (
 	"slices"
+
+	"foreshadow/sql/lexer"
 )
 
 // Routine holds the parts of a body in PL/pgSQL or SQL that the server resolves only when it runs them.
 type Routine struct {
 	Queries   []string          // its statements, and its expressions as queries; without dynamic SQL
 	Variables map[string]string // the table whose rows a variable holds, or ""
+	Raises    bool              // it has an ASSERT, or a RAISE of an error
+}
+
+// RaisesError reports whether a function can raise an error on purpose. It takes the output of pg_get_functiondef.
+func RaisesError(definition string) bool {
+	return slices.ContainsFunc(significantTokens(definition), func(body lexer.Token) bool {
+		return body.Kind == lexer.Literal && ReadRoutine(body.Value).Raises
+	})
 }
 
 // ReadRoutine separates the SQL of a body from the control structures around it.
@@ -53,7 +63,13 @@ func (r *Routine) addCode(code codeStatement, isDeclaration bool) (rest codeStat
 		}
 	case isStatement(code):
 		part = code
-	case !startsWith("end", "raise", "execute", "get", "set"):
+	case startsWith("raise"): // without arguments, it passes on an error that has already occurred
+		levels := []string{"debug", "log", "info", "notice", "warning"}
+		r.Raises = r.Raises || len(code.tokens) > 1 && !slices.ContainsFunc(levels, code.tokens[1].Is)
+	case startsWith("assert"):
+		r.Raises = true
+		part = code.skip(1)
+	case !startsWith("end", "execute", "get", "set"):
 		var target codeStatement
 		if target, part = code.cut(":=", "="); len(part.tokens) > 0 {
 			r.addQuery(target)

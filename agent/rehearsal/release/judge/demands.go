@@ -3,7 +3,6 @@ package judge
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -43,7 +42,7 @@ func checkDemands(j *judgment) (found findings) {
 	}
 
 	for _, o := range j.Schema.NewParts {
-		if o.Kind == "constraint" && j.insertsInto(o.RelationName) {
+		if o.Kind == "constraint" && j.InsertsInto(o.RelationName) {
 			harms = append(harms, j.doubtKnownDeletions(j.demandOnParent(o))...)
 		}
 	}
@@ -128,7 +127,8 @@ func (j *judgment) doubtKnownDeletions(harms []harm) []harm {
 	return harms
 }
 
-func (r *Record) insertsInto(table string) bool {
+// InsertsInto reports whether a step of the migration inserts rows into a table.
+func (r *Record) InsertsInto(table string) bool {
 	return slices.ContainsFunc(r.Steps, func(s Step) bool {
 		return slices.ContainsFunc(s.Facts.Writes, func(w facts.Write) bool { return w.Inserts && w.Table == table })
 	})
@@ -203,14 +203,12 @@ func (j *judgment) rejectingTriggers() (triggers []catalog.Object) {
 // raisingFunctions returns the names of those functions among some objects that raise an error, and of their callers.
 func (r *Record) raisingFunctions(objects []catalog.Object) (names []string) {
 	for _, o := range objects {
-		if o.Kind == "function" && raisesError.MatchString(o.Definition) {
+		if o.Kind == "function" && facts.RaisesError(o.Definition) {
 			names = append(names, facts.NameOf(o))
 		}
 	}
 	return r.Schema.Callers(names...)
 }
-
-var raisesError = regexp.MustCompile(`(?i)\b(raise\s+(exception|sqlstate|using|'|\w+_\w+)|assert\s)`)
 
 // checkRowSecurity asks who uses a table on which a role may see or write fewer rows than before.
 func checkRowSecurity(j *judgment) findings {

@@ -220,3 +220,44 @@ func TestManualHasAnEntryForEachCheck(t *testing.T) {
 		}
 	}
 }
+
+func TestParallelPlanExplainsAScanForEachProcess(t *testing.T) {
+	t.Parallel()
+	for plan, want := range map[string]string{"Seq Scan": unknown, "Gather > Seq Scan": pass} {
+		record := simulate(t, []simulatedStatement{{table: "orders", column: "b", calls: 1000}}, simulatedMigrations[4])
+		record.Activity.Now.Relations[0].Scans *= 3
+		record.Before[0].Plan = plan
+		record.Compared[0].After.Plan = plan
+		if got := Decide(record, limits); got.Verdict != want {
+			t.Errorf("%s: got %s: %s, want %s", plan, got.Verdict, got.Reason, want)
+		}
+	}
+}
+
+func TestStatementsUnderAnotherRoleAreNoEvidenceOnPolicies(t *testing.T) {
+	t.Parallel()
+	enablesPolicies := adds(onOrders("row security of"))
+	usesAnotherRole := func(r *Record) { r.Compared[0].After.RoleUnavailable = "the role cannot log in" }
+
+	checkVerdicts(t, Script, []verdictCase{
+		{"own role", enablesPolicies, pass, ""},
+		{"another role", all(enablesPolicies, usesAnotherRole), unknown, "replayed under another role, because the role cannot log in"},
+	})
+}
+
+func TestTablesThatWereNotWrittenInTimeAreNamed(t *testing.T) {
+	t.Parallel()
+	isOverdue := func(r *Record) {
+		r.OwnRows = []OwnRows{{OwnTable: workload.OwnTable{Relation: "public.users"}, IsOverdue: true}}
+	}
+	addsTrigger := func(r *Record) {
+		trigger := tableObject("users", 1)
+		trigger.Kind = "trigger"
+		r.Schema = facts.Schema{Before: []catalog.Object{tableObject("users", 1)}, Added: []catalog.Object{trigger}}
+	}
+
+	checkVerdicts(t, Script, []verdictCase{
+		{"without a new demand", isOverdue, pass, "Not checked: writes to 1 table from public.users on"},
+		{"with a new trigger", all(isOverdue, addsTrigger, withoutEvidence), unknown, "adds trigger"},
+	})
+}

@@ -144,8 +144,8 @@ func (r *Record) isProbed(table string, use activity.Use) bool {
 // statement that could not be replayed is taken to fail in the same way.
 func checkOwnWrites(j *judgment) (found findings) {
 	if i := slices.IndexFunc(j.OwnRows, func(table OwnRows) bool { return table.IsOverdue }); i >= 0 {
-		found.note(notChecked, "writes to %d tables from %s on, because those to the other tables took too long",
-			len(j.OwnRows)-i, j.OwnRows[i].Relation)
+		found.note(notChecked, "writes to %s from %s on, because those to the other tables took too long",
+			count(len(j.OwnRows)-i, "table"), j.OwnRows[i].Relation)
 	}
 
 	var harms []harm

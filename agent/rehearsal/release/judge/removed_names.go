@@ -3,7 +3,6 @@ package judge
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -118,12 +117,10 @@ func resultOf(function catalog.Object) []string {
 	return slices.Collect(maps.Keys(difference.NamesIn(clause)))
 }
 
-var normalizedSequenceCall = regexp.MustCompile(`(?i)\b(next|curr|set)val\s*\(\s*\$\d`)
-
 // callOfUnknownSequence describes a statement that may need an object, if that is a sequence.
 func (j *judgment) callOfUnknownSequence(o catalog.Object) string {
-	for _, s := range j.Projection.Statements {
-		if o.Kind == "sequence" && normalizedSequenceCall.MatchString(s.Text) {
+	for i, s := range j.Projection.Statements {
+		if o.Kind == "sequence" && s.Measured && j.Queries[i].Names.HasAny("nextval", "currval", "setval") {
 			return "a known statement calls a sequence whose name pg_stat_statements has replaced with a parameter"
 		}
 	}

@@ -6,7 +6,10 @@ SELECT (SELECT system_identifier FROM pg_control_system()), nspname, relname, pg
        (SELECT json_agg(a) FROM (
           SELECT attname AS name, attnum AS number, xmin AS version, attgenerated <> '' AS generated,
                  attnum = ANY (indkey) AS key
-            FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum) a)
+            FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum) a),
+       (SELECT coalesce(sum(pg_sequence_last_value(seqrelid)::float8 * sign(seqincrement)), 0)
+          FROM pg_depend JOIN pg_sequence ON seqrelid = objid
+         WHERE classid = 'pg_class'::regclass AND refclassid = classid AND refobjid = c.oid)
   FROM (SELECT coalesce(pg_partition_root(relid), relid)::oid AS root, array_agg(relid ORDER BY relid),
                array_agg(relfilenode ORDER BY relid), sum(attempts),
                sum(n_mod_since_analyze + least(attempts, analyze_count + autoanalyze_count)), sum(n_tup_del),
