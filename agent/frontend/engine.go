@@ -6,8 +6,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"slices"
-	"strings"
 	"time"
 
 	"foreshadow/agent/database"
@@ -45,6 +43,7 @@ func (v Views) Source(d *database.Database) engine.Source {
 	s.Omissions = func(relation string, l engine.Login) []*sqlerr.Error { return omissions(d, relation, l) }
 	s.ErasureNote = d.Shadow.Erasing().Note
 	s.Views = v.of(d)
+	v.addReports(&s, d)
 	if v.o.Group.Observer() {
 		s.Shadow = shadows{d.Shadow, nil, func() {}}
 		return v.observed(s)
@@ -339,123 +338,4 @@ func (r Rehearser) Rehearse(
 // verdict returns the notice of a test, in lines that fit 160 columns together with psql's prefix.
 func verdict(p *rehearsal.Report) string {
 	return online.Wrap(150, " ", fmt.Sprintf("rehearsal %d: %s: %s", p.ID, p.Verdict, p.Reason))[1:]
-}
-
-// redactReport removes text that can contain row values, such as migrations and PostgreSQL errors. Account members, who may
-// read every row of an instance, see everything. So does the login that ran the test with its own role.
-func redactReport(login engine.Login, p rehearsal.Report) rehearsal.Report {
-	if login.Account != "" || p.Tester != (rehearsal.Tester{}) && p.Tester == (rehearsal.Tester{Login: login.Name, Role: login.Role}) {
-		return p
-	}
-	p.Findings = nil
-	p.Queries = nil
-	p.Reason, p.Steps = "", slices.Clone(p.Steps)
-	for i := range p.Steps {
-		p.Steps[i].Text, p.Steps[i].Detail = "", ""
-	}
-
-	if p.Timeline != nil {
-		p.Timeline = &rehearsal.Timeline{MaxBlock: p.Timeline.MaxBlock, Events: slices.Clone(p.Timeline.Events)}
-		for i, e := range p.Timeline.Events {
-			if e.Step > 0 && p.Steps[e.Step-1].Lock != e.Mode+" on "+e.Relation { // the steps name only this relation
-				p.Timeline.Events[i].Relation = ""
-			}
-		}
-	}
-	return p
-}
-
-func rehearsalLine(p rehearsal.Report) [][]any {
-	var peak, growth, lag any
-	if n := p.Needs; n != nil {
-		peak, growth, lag = n.DiskPeak, n.DiskGrowth, nullIfNegative(n.ReplicaLag)
-	}
-	var covered, matched, unplanned any
-	if f := p.Fidelity; f != nil {
-		covered, matched, unplanned = nullIfNegative(f.Covered), nullIfNegative(f.Matched), f.Unplanned
-	}
-	return [][]any{{p.ID, p.Kind, p.Instance, p.Source, timeOrNull(p.Horizon), p.StartedAt, p.EndedAt, p.Verdict,
-		nullIfZero(p.Reason), nullIfZero(max(p.Headroom, 0)), timeOrNull(p.P10), timeOrNull(p.P50), timeOrNull(p.P90), peak, growth, lag,
-		covered, matched, unplanned}}
-}
-
-func rehearsalFindings(p rehearsal.Report) (rows [][]any) {
-	for i, f := range p.Findings {
-		rows = append(rows, []any{p.ID, int64(i + 1), nullIfZero(f.Check), f.Verdict, nullIfZero(int64(f.Step)), f.Summary,
-			nullIfZero(f.Cause), nullIfZero(f.Next), nullIfZero(f.Dismissal)})
-	}
-	return rows
-}
-
-func rehearsalStatements(p rehearsal.Report) (rows [][]any) {
-	for _, s := range p.Statements {
-		if s.Calls == 0 {
-			s.P50, s.P95, s.P99 = -1, -1, -1
-		}
-		var perCall, primary, share any
-		if s.Calls > s.Errors {
-			perCall = float64(s.Rows) / float64(s.Calls-s.Errors)
-		}
-		if s.Primary != nil {
-			primary, share = s.Primary.RowsPerCall, s.Primary.TimeShare
-		}
-		rows = append(rows, []any{p.ID, s.Phase, nullIfZero(s.Text), s.Calls, s.Errors, s.Rows, nullIfNegative(s.P50),
-			nullIfNegative(s.P95), nullIfNegative(s.P99), nullIfZero(s.Plan), nullIfZero(s.Note), perCall, primary, share})
-	}
-	return rows
-}
-
-func rehearsalSteps(p rehearsal.Report) (rows [][]any) {
-	for i, s := range p.Steps {
-		rows = append(rows, []any{p.ID, int64(i + 1), s.Phase, nullIfZero(s.Text), nullIfZero(s.Lock), nullIfNegative(s.Duration),
-			nullIfNegative(s.Waited), nullIfNegative(s.Held), nullIfNegative(s.Blocked), nullIfNegative(s.LongestBlock), nullIfNegative(s.Rewritten),
-			nullIfNegative(s.WAL), nullIfZero(s.Verdict), nullIfZero(s.Detail)})
-	}
-	return rows
-}
-
-func rehearsalTimeline(p rehearsal.Report) (rows [][]any) {
-	if p.Timeline == nil {
-		return nil
-	}
-	for _, e := range p.Timeline.Events {
-		var failed, median any
-		if e.Kind == rehearsal.EventLoad {
-			failed = e.Errors
-			median = e.P50
-		}
-		rows = append(rows, []any{p.ID, e.Kind, e.Start, e.End, nullIfZero(int64(e.Step)), nullIfZero(e.Relation),
-			nullIfZero(e.Mode), e.Count, failed, median, e.Max, nullIfZero(p.Timeline.MaxBlock)})
-	}
-	return rows
-}
-
-func rehearsalQueries(p rehearsal.Report) (rows [][]any) {
-	columns := func(w *rehearsal.Work) []any {
-		if w == nil {
-			return make([]any, 3)
-		}
-		return []any{w.Rows, w.RowsRead, w.Buffers}
-	}
-
-	for i, q := range p.Queries {
-		rows = append(rows, slices.Concat(
-			[]any{p.ID, int64(i + 1), nullIfZero(int64(q.Line)), q.Text, q.Verdict, nullIfZero(q.Cause), nullIfZero(q.Notes.String())},
-			columns(q.Ordinary), columns(q.Busiest),
-			[]any{nullIfZero(strings.Join(q.Indexes, "\n")), nullIfZero(q.IndexBytes)}, columns(q.Indexed)[1:],
-			[]any{nullIfZero(q.Dismissal)}))
-	}
-	return rows
-}
-
-// reports shows only the rehearsals of the current database, since they name its tables.
-func (v Views) reports(d *database.Database, lines func(rehearsal.Report) [][]any) engine.View {
-	return func(_ context.Context, login engine.Login) (rows [][]any, err error) {
-		for _, p := range v.o.Rehearsals.Reports() {
-			if p.Source == d.Name {
-				rows = append(rows, lines(redactReport(login, p))...)
-			}
-		}
-		return rows, nil
-	}
 }

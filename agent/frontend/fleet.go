@@ -65,7 +65,7 @@ func (v Views) Summary(version, addr string) json.RawMessage {
 		_, s.Port, _ = net.SplitHostPort(addr)
 	}
 
-	s.System, s.Rehearsed, s.Group.Captured = v.o.Databases.SystemID(), v.rehearsedHere(), v.o.Databases.Captured()
+	s.System, s.Rehearsed, s.Group.Captured = v.o.Databases.SystemID(), v.o.Rehearsals.LastPass(), v.o.Databases.Captured()
 	all := v.o.Databases.List()
 	for _, d := range all {
 		one, capture := summarizeFindings(d.Predictor.Findings(), max(1, maxFleetFindings/len(all))), d.Status()

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/successor/coordinator"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/engine"
@@ -38,19 +37,10 @@ func (v Views) Partners() (all []coordinator.Partner) {
 
 // Rehearsed returns when a rehearsal last passed on any agent of this primary.
 func (v Views) Rehearsed() time.Time {
-	last := v.rehearsedHere()
+	last := v.o.Rehearsals.LastPass()
 	for _, a := range v.sharers() {
 		if a.Rehearsed.After(last) {
 			last = a.Rehearsed
-		}
-	}
-	return last
-}
-
-func (v Views) rehearsedHere() (last time.Time) {
-	for _, p := range v.o.Rehearsals.Reports() {
-		if p.Verdict == rehearsal.Pass && p.EndedAt.After(last) {
-			last = p.EndedAt
 		}
 	}
 	return last

@@ -171,7 +171,10 @@ func (e *Executor) testRelease(ctx context.Context, r state.Request) (string, er
 	}
 
 	// The name is never reused, so a report with this name comes from an attempt before a crash.
-	for _, report := range e.o.Rehearsals.Reports() {
+	for report, err := range e.o.Rehearsals.All(e.o.Rehearsals.Summary) {
+		if err != nil {
+			return "", err
+		}
 		if report.Kind != rehearsal.Load && report.Kind != rehearsal.Drill && report.Instance == p.Name {
 			return receipt(&report), e.drop(ctx, p.Name)
 		}

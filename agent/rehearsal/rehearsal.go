@@ -89,7 +89,8 @@ const PhaseRepeat = "repeat"
 
 // Options configures a Runner. Dir, Instances and Source are required.
 type Options struct {
-	Dir       string // directory of the reports
+	Dir       string        // directory of the reports
+	Retention time.Duration // of the reports; 0 keeps all
 	Instances Instances
 	Source    func(name string) (Source, error)
 	Captured  func() Captured // required for release tests that name a user
@@ -112,11 +113,11 @@ type Runner struct {
 	loaded   sync.Map       // names of the instances on which a load runs
 	removing sync.WaitGroup // background cleanup of canceled drills
 
-	mu      sync.Mutex
-	reports []Report // oldest first
+	mu     sync.Mutex
+	latest latestReports
 }
 
-// New returns a Runner and loads the stored reports.
+// New returns a Runner for the stored reports.
 func New(o Options) (*Runner, error) {
 	if o.Dir == "" || o.Instances == nil || o.Source == nil {
 		return nil, errors.New("rehearse: Dir, Instances and Source are required")

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -13,8 +12,6 @@ import (
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/units"
 )
-
-const reportRetention = 400 * 24 * time.Hour
 
 // reportVersion is that of new reports. Version 2 adds Queries and Timeline, and version 3 adds Findings. Reports without
 // a version have none of these.
@@ -163,47 +160,6 @@ func (p *Report) FindStep(phase string) Step {
 	return Step{}
 }
 
-// Reports returns all reports, oldest first.
-func (r *Runner) Reports() []Report {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Clone(r.reports)
-}
-
-// Save numbers and stores a finished report.
-func (r *Runner) Save(p *Report) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	p.Version = reportVersion
-	p.ID, p.EndedAt = 1, r.Now().UTC()
-	if n := len(r.reports); n > 0 {
-		p.ID = r.reports[n-1].ID + 1
-	}
-	if err := durable.WriteJSON(r.path(p.ID), p); err != nil {
-		return fmt.Errorf("write report: %w", err)
-	}
-	r.reports = append(r.reports, *p)
-	return nil
-}
-
-func (r *Runner) path(id int64) string { return filepath.Join(r.Dir, fmt.Sprint(id, ".json")) }
-
-func (r *Runner) load() error {
-	all, err := durable.Records[Report]{Dir: r.Dir}.Load()
-	if err != nil {
-		return fmt.Errorf("read reports: %w", err)
-	}
-	for _, p := range all {
-		if r.Now().Sub(p.EndedAt) > reportRetention {
-			_ = os.Remove(r.path(p.ID))
-			continue
-		}
-		r.reports = append(r.reports, p)
-	}
-	slices.SortFunc(r.reports, func(a, b Report) int { return int(a.ID - b.ID) })
-	return nil
-}
-
 // measuredFile stores the timings from rehearsals, next to the reports. Package rates reads it to correct the durations
 // that EXPLAIN RISK predicts.
 const measuredFile = "measured"
@@ -238,16 +194,6 @@ func ReplayedWAL(p Report) (bytes int64, took time.Duration, ok bool) {
 	redo := p.FindStep(PhaseRedo)
 	took = time.Duration(redo.Duration * float64(time.Millisecond))
 	return redo.WAL, took, crashed && redo.WAL > 0 && took >= exact
-}
-
-// ReplayRate returns the WAL replay speed in bytes per second from the latest usable drill, or 0.
-func (r *Runner) ReplayRate() float64 {
-	for _, p := range slices.Backward(r.Reports()) {
-		if bytes, took, ok := ReplayedWAL(p); ok {
-			return float64(bytes) / took.Seconds()
-		}
-	}
-	return 0
 }
 
 // RecoverySample is a recovery time, measured with the database size of a given date.

@@ -2,9 +2,14 @@ package rehearsal
 
 import (
 	"encoding/json"
+	"errors"
+	"io/fs"
 	"os"
+	"slices"
 	"testing"
 	"time"
+
+	"foreshadow/cluster/durable"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -26,7 +31,7 @@ func openStoredReports(t *testing.T) *Runner {
 func TestReportsOfEachVersionOpenWhole(t *testing.T) {
 	t.Parallel()
 	r := openStoredReports(t)
-	reports := r.Reports()
+	reports := readAll(t, r, r.Report)
 	if len(reports) != reportVersion {
 		t.Fatalf("reports = %+v, want one of each of the %d versions", reports, reportVersion)
 	}
@@ -35,7 +40,7 @@ func TestReportsOfEachVersionOpenWhole(t *testing.T) {
 	}
 
 	for _, p := range reports[1:] {
-		stored, err := os.ReadFile(r.path(p.ID))
+		stored, err := os.ReadFile(r.reportPath(p.ID))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -68,7 +73,64 @@ func TestNewReportHasTheCurrentVersion(t *testing.T) {
 	if err := reopened.load(); err != nil {
 		t.Fatal(err)
 	}
-	if got := reopened.Reports()[reportVersion]; got.Version != 3 || got.Timeline.Events[0].Count != 7 {
+	if got := readAll(t, reopened, reopened.Report)[reportVersion]; got.Version != 3 || got.Timeline.Events[0].Count != 7 {
 		t.Errorf("new report = %+v, want version 3 with its timeline", got)
+	}
+}
+
+func readAll(t *testing.T, r *Runner, read func(int64) (Report, error)) (reports []Report) {
+	t.Helper()
+	for p, err := range r.All(read) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		reports = append(reports, p)
+	}
+	return reports
+}
+
+func TestListOfReportsReadsOnlyTheirSummaries(t *testing.T) {
+	t.Parallel()
+	r := openStoredReports(t)
+	if err := r.Save(&Report{Verdict: Pass, Statements: []Statement{{Text: "SELECT"}}}); err != nil {
+		t.Fatal(err)
+	}
+
+	var want []Report
+	for _, p := range readAll(t, r, r.Report) {
+		want = append(want, p.summary())
+		if err := os.WriteFile(r.reportPath(p.ID), []byte("unreadable"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if diff := cmp.Diff(want, readAll(t, r, r.Summary)); diff != "" {
+		t.Errorf("summaries (-want +got):\n%s", diff)
+	}
+	if got := r.LastPass(); !got.Equal(r.Now()) {
+		t.Errorf("last pass = %v, want %v", got, r.Now())
+	}
+}
+
+func TestReportsExpireWhileTheAgentRuns(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2027, 2, 1, 0, 0, 0, 0, time.UTC)
+	r := &Runner{Options: Options{Dir: t.TempDir(), Now: func() time.Time { return now }, Retention: 2 * time.Hour}}
+	if err := r.load(); err != nil {
+		t.Fatal(err)
+	}
+	for range 12 {
+		now = now.Add(time.Hour)
+		if err := r.Save(&Report{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	for _, files := range []durable.Records[Report]{r.reportFiles(), r.summaryFiles()} {
+		if got, err := files.Numbers(); err != nil || !slices.Equal(got, []int64{10, 11, 12}) {
+			t.Errorf("%s has reports %v, %v, want those of the last two hours", files.Dir, got, err)
+		}
+	}
+	if _, err := r.Summary(9); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("reading an expired report: error = %v, want one that matches fs.ErrNotExist", err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -51,10 +52,36 @@ type Records[T any] struct {
 // Path returns the file of a record.
 func (d Records[T]) Path(name string) string { return filepath.Join(d.Dir, name+".json") }
 
-// Load creates the directory if necessary, removes incomplete writes, and returns the records in the order of their
-// file names. It must not run concurrently with writes.
-func (d Records[T]) Load() ([]T, error) {
+// Prepare creates the directory if necessary, and removes incomplete writes. It must not run concurrently with writes.
+func (d Records[T]) Prepare() error {
 	if err := os.MkdirAll(d.Dir, 0o700); err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(d.Dir)
+	for _, e := range entries {
+		if !strings.HasSuffix(e.Name(), ".json") && incomplete(e.Name()) {
+			_ = os.Remove(filepath.Join(d.Dir, e.Name()))
+		}
+	}
+	return err
+}
+
+// Numbers returns the names of the records that are integers, in ascending order.
+func (d Records[T]) Numbers() (numbers []int64, err error) {
+	entries, err := os.ReadDir(d.Dir)
+	for _, e := range entries {
+		name, isJSON := strings.CutSuffix(e.Name(), ".json")
+		if number, err := strconv.ParseInt(name, 10, 64); isJSON && err == nil {
+			numbers = append(numbers, number)
+		}
+	}
+	slices.Sort(numbers)
+	return numbers, err
+}
+
+// Load calls Prepare, and returns the records in the order of their file names.
+func (d Records[T]) Load() ([]T, error) {
+	if err := d.Prepare(); err != nil {
 		return nil, err
 	}
 	entries, err := os.ReadDir(d.Dir)
@@ -65,9 +92,6 @@ func (d Records[T]) Load() ([]T, error) {
 	var all []T
 	for _, e := range entries {
 		name, isJSON := strings.CutSuffix(e.Name(), ".json")
-		if !isJSON && incomplete(name) {
-			_ = os.Remove(filepath.Join(d.Dir, name))
-		}
 		if _, err := strconv.ParseInt(name, 10, 64); !isJSON || d.Numbered && err != nil {
 			continue
 		}

@@ -186,7 +186,9 @@ class Trials(History):
                 self.start_agent_with(load)
 
             result = test_command(self, self.stage(migration), path.parent)
-            shares = self.query(self.agent_dsn(self.tester), (SOURCE / "replay.sql").read_text()).split("|")
+            tester = self.agent_dsn(self.tester)
+            latest = self.query(tester, "SELECT coalesce(max(rehearsal), 0) FROM foreshadow.rehearsals")
+            shares = self.query(tester, (SOURCE / "replay.sql").read_text().replace("$rehearsal", latest)).split("|")
             result.time_share, result.write_share = (float(share) if share else None for share in shares)
             result.save(path)
             print(f"{name} ({load}): {result.verdict} in {result.seconds:.0f} s, load {result.load_average:.1f}")

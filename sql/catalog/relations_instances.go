@@ -154,8 +154,8 @@ var instanceRelations = []Relation{
 	},
 	{
 		Name: "rehearsals",
-		Comment: "Tests of load, releases, upgrades and settings, and drills. Reports are kept for 400 days, even " +
-			"after the instance is dropped",
+		Comment: "Tests of load, releases, upgrades and settings, and drills. Reports outlive their instance, for the " +
+			"time in instances.keep-reports. To read one report quickly, compare the column rehearsal with a constant",
 		Columns: []Column{
 			bigint("rehearsal"),
 			text("kind"),

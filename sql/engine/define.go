@@ -73,7 +73,7 @@ func (d *definer) source(ctx context.Context, u rewrite.Use) (string, error) {
 		}
 	}
 	if computed {
-		rows, err := d.s.source.Views[u.Relation.Name](ctx, d.s.login)
+		rows, err := d.computedRows(ctx, u)
 		return d.table(u.Relation.Columns, rows), err
 	}
 
@@ -82,6 +82,14 @@ func (d *definer) source(ctx context.Context, u rewrite.Use) (string, error) {
 		return d.table(u.Relation.Columns, nil), nil // a partitioned table without partitions
 	}
 	return sql, err
+}
+
+func (d *definer) computedRows(ctx context.Context, u rewrite.Use) ([][]any, error) {
+	lookup := d.s.source.Lookups[u.Relation.Name]
+	if key, hasKey := u.Key(); hasKey && lookup != nil {
+		return lookup(ctx, d.s.login, key)
+	}
+	return d.s.source.Views[u.Relation.Name](ctx, d.s.login)
 }
 
 // table attaches an in-memory table to the query under a unique name.

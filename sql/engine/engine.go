@@ -32,6 +32,7 @@ type Source struct {
 	Predictor Predictor
 	Comparer  Comparer
 	Views     map[string]View
+	Lookups   map[string]Lookup // for those of Views that have a key
 	// Primary runs a query on the primary with parameters in binary format, and returns its rows as text.
 	Primary func(ctx context.Context, sql string, params [][]byte, oids []uint32) ([][][]byte, error)
 	// Omissions returns notices about rows missing from a relation of schema foreshadow for reasons unknown to the

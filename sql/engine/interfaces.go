@@ -150,6 +150,9 @@ type Comparer interface {
 // View returns the rows of a relation of schema foreshadow that is not stored in the shadow.
 type View func(ctx context.Context, login Login) ([][]any, error)
 
+// Lookup returns those rows of a View that have a key. Package rewrite knows the column of the key.
+type Lookup func(ctx context.Context, login Login, key int64) ([][]any, error)
+
 // Intent is a governed statement with its clauses evaluated.
 type Intent struct {
 	Statement ast.Statement

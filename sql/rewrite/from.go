@@ -89,7 +89,7 @@ func (f *sources) use(rel *Relation, period ast.Period, only bool) Use {
 	}
 
 	u := Use{CTE: fmt.Sprintf("r%d", len(f.uses)+1), Relation: rel, Period: period, Only: only,
-		Read: make([]bool, len(rel.Columns)), times: &times{}}
+		Read: make([]bool, len(rel.Columns)), bounds: &bounds{}}
 	for i, c := range rel.Columns {
 		text := "s." + quote.Ident(types.Column(c.Name))
 		if cond, ok := rel.Hidden[c.Name]; ok {

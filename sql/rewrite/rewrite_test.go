@@ -32,6 +32,7 @@ var relations = map[string]*Relation{
 	`"letters"`: {OID: 6, Schema: "public", Name: "letters", Columns: []Column{{Name: "id", OID: types.Int4}, {Name: "body", OID: types.JSONB}}},
 	`"foreshadow"."change_log"`: {OID: 7, Schema: "foreshadow", Name: "change_log", Columns: []Column{{Name: "seq", OID: types.Int8},
 		{Name: "commit_time", OID: types.TimestampTZ}}},
+	`"foreshadow"."rehearsals"`: {OID: 8, Schema: "foreshadow", Name: "rehearsals", Columns: []Column{{Name: "rehearsal", OID: types.Int8}}},
 	`"foreshadow"."series"`: {OID: 3, Schema: "foreshadow", Name: "series", Columns: []Column{{Name: "series", OID: types.Text}, {Name: "description", OID: types.Text}},
 		Hidden: map[string]string{"description": "s.kind = 'load'"}},
 }
@@ -123,6 +124,9 @@ func translate(input string, database Collation) (string, error) {
 		text += "\n" + u.CTE + " = " + u.Relation.Name
 		for name := range u.Relation.Hidden {
 			text += " without " + name
+		}
+		if key, ok := u.Key(); ok {
+			text += fmt.Sprint(" with key ", key)
 		}
 		if w := u.Within(); w != (history.Within{}) {
 			text += fmt.Sprintf(" within [%s, %s]", w.Since, w.Until)

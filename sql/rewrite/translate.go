@@ -101,7 +101,7 @@ type Use struct {
 	Read     []bool // which columns the statement references
 	Function string // of schema foreshadow
 	Args     []*string
-	times    *times // nil for a function
+	bounds   *bounds // nil for a function
 }
 
 // Unread returns the names of the unreferenced columns.

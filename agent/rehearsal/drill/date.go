@@ -16,7 +16,16 @@ import (
 // estimateDates estimates the date from which recovery will take longer than the goal.
 func (d *drill) estimateDates(ctx context.Context) {
 	p := d.report
-	if p.P50 = goalExceededAt(*p, d.Reports(), d.goal); p.P50.IsZero() {
+	var drills []rehearsal.Report
+	for earlier, err := range d.All(d.Summary) {
+		if err != nil {
+			d.Log.Warn("could not read the earlier drills", "error", err)
+		} else if earlier.Kind == rehearsal.Drill {
+			drills = append(drills, earlier)
+		}
+	}
+
+	if p.P50 = goalExceededAt(*p, drills, d.goal); p.P50.IsZero() {
 		return
 	}
 	p.Reason += fmt.Sprintf("; the recovery takes longer than %s from %s on", d.goal, p.P50.Format(time.DateOnly))

@@ -133,8 +133,8 @@ func TestLoadRunsAtForecastRatesAndReportsSkippedStatements(t *testing.T) {
 	}
 
 	l.waitForNoSessions()
-	if all := r.Reports(); len(all) != 1 || all[0].ID != p.ID {
-		t.Errorf("%d reports are kept, want one", len(all))
+	if stored, err := r.Report(1); err != nil || stored.ID != p.ID {
+		t.Errorf("first stored report = %+v, %v, want that of the load", stored, err)
 	}
 	p, err = Run(t.Context(), r, Request{Instance: "next", Duration: time.Second, Params: map[string]string{
 		"goal": "p95 < 30 s", "only_statements": "on", "statements": "30/s: SELECT 1 / (id - id) FROM orders WHERE id = $1"}})
@@ -232,8 +232,8 @@ func TestLoadIsExclusiveAndLeavesNothingWhenCanceled(t *testing.T) {
 	}
 
 	l.waitForNoSessions()
-	if got := len(r.Reports()); got > 0 {
-		t.Errorf("%d reports are left, want none", got)
+	for stored := range r.All(r.Summary) {
+		t.Errorf("report %+v is left, want none", stored)
 	}
 	l.Empty = true
 	if _, err := Run(t.Context(), r, Request{Instance: "next",
