@@ -54,7 +54,7 @@ func (r *reader) expr(node *pg.Node, sc *scope, u use) {
 		r.sql.clock(node, int(n.SqlvalueFunction.Location))
 	case *pg.Node_ColumnRef:
 		r.reference(n.ColumnRef, sc)
-		r.passToValues(n.ColumnRef, sc, u)
+		r.passToValues(pgquery.Strings(n.ColumnRef.Fields), sc, u)
 	case *pg.Node_ParamRef:
 		r.parameter(n.ParamRef, u)
 	case *pg.Node_TypeCast:

@@ -75,14 +75,17 @@ func (r *reader) withinConcatenation() bool {
 	return n > 1 && pgquery.Last(r.around[n-2].node.GetAExpr().GetName()) == "||"
 }
 
-// passToValues gives the use of a column of a VALUES list to the parameters in that column.
-func (r *reader) passToValues(ref *pg.ColumnRef, sc *scope, u use) {
-	names := pgquery.Strings(ref.Fields)
+// passToValues gives the use of a column of a VALUES list to the parameters in that column, also through subqueries.
+func (r *reader) passToValues(names []string, sc *scope, u use) {
+	name := names[len(names)-1]
 	for _, src := range sc.sources {
 		if src.derived == nil || len(names) > 1 && names[0] != src.name {
 			continue
 		}
-		position := slices.Index(pgquery.Strings(src.derived.aliases), pgquery.Last(ref.Fields))
+		if inner := src.derived.sourceOf(name); inner != nil {
+			r.passToValues(inner, src.derived.scope, u)
+		}
+		position := slices.Index(pgquery.Strings(src.derived.aliases), name)
 		if position < 0 {
 			continue
 		}
@@ -94,6 +97,21 @@ func (r *reader) passToValues(ref *pg.ColumnRef, sc *scope, u use) {
 			}
 		}
 	}
+}
+
+// sourceOf returns the reference with which a subquery passes on a column under the same name, or nil.
+func (d *derived) sourceOf(name string) []string {
+	for _, n := range d.targets {
+		fields := n.GetResTarget().GetVal().GetColumnRef().GetFields()
+		switch {
+		case len(fields) == 0 || len(d.aliases) > 0 || n.GetResTarget().Name != "":
+		case len(fields) == 1 && fields[0].GetAStar() != nil:
+			return []string{name}
+		case pgquery.Last(fields) == name:
+			return pgquery.Strings(fields)
+		}
+	}
+	return nil
 }
 
 // ParametersNear returns the numbers of the parameters in SQL, ordered by their distance from an offset.

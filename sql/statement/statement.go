@@ -105,7 +105,7 @@ type Statement struct {
 	// Text is the form for display, without constants and comments.
 	Text string
 	// SQL is accepted by PREPARE on PostgreSQL 14 to 18 if Kind is Read or Write. Its parameters have the numbers of
-	// the original text.
+	// the original text, and are followed by one for each column of the rows that the original takes as JSON.
 	SQL               string
 	Kind              Kind
 	Command           string // such as SELECT, INSERT or SET; after WITH, the main statement's
@@ -182,6 +182,14 @@ func ParseAhead(text string, ahead time.Duration) (Statement, error) {
 		return ParseAhead(sql.after(pg.Token_AS), ahead)
 	case *pg.Node_DeclareCursorStmt:
 		return ParseAhead(sql.after(pg.Token_FOR), ahead)
+	}
+
+	if kind, command := kind(node); kind == Read || kind == Write {
+		if flat, hasJSONRows := sql.withoutJSONRows(node); hasJSONRows {
+			s, err := ParseAhead(flat, ahead)
+			s.Text = readable(text, command)
+			return s, err
+		}
 	}
 	return (&reader{sql: sql, params: map[int32]*Parameter{}}).read(node)
 }
