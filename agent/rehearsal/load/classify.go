@@ -53,6 +53,9 @@ var catalogTable = regexp.MustCompile("^pg_(am|attr|auth|available|cast|class|co
 var catalogText = regexp.MustCompile("(?i)^select pg_catalog[.](pg_|set_config|count|version)|from pg_catalog[.]|" +
 	"^select (public[.]|[*] from )?pg_(stat_|reload_|switch_|terminate_|cancel_|backup_|ls_|create_|drop_|[a-z_]*size)")
 
+// dumpText recognizes what pg_dump sends for each sequence. It reads tables with COPY, which is never replayed.
+var dumpText = regexp.MustCompile(`^SELECT last_value, is_called FROM [^,]+\.[^,]+$`)
+
 // writeText recognizes a write that cannot be parsed, such as a truncated INSERT of many rows.
 var writeText = regexp.MustCompile("(?i)^(insert|update|delete|merge) ")
 
@@ -122,6 +125,9 @@ func IsAboutSchema(s statement.Statement) bool {
 func (c *candidate) classOfText() class {
 	if c.Text == series.OwnStatement || foreignKeyCheck.MatchString(c.Text) {
 		return internal
+	}
+	if dumpText.MatchString(c.Text) && len(c.parsed.Relations) == 1 {
+		return catalogQuery
 	}
 	if len(c.parsed.Relations) == 0 && !catalogText.MatchString(c.Text) {
 		return current

@@ -80,6 +80,7 @@ func TestClassify(t *testing.T) {
 		"pg_dump":                {usage{calledOnce("SELECT pg_catalog.pg_get_viewdef($1)", 1, 5)}, nil, catalogQuery},
 		"catalog and table":      {usage{calledOnce("SELECT 1 FROM pg_catalog.pg_locks, posts", 1, 5)}, nil, current},
 		"table with prefix pg_":  {usage{calledOnce("SELECT * FROM pg_search_documents", 1, 5)}, nil, current},
+		"sequence in a dump":     {usage{calledOnce("SELECT last_value, is_called FROM public.orders_id_seq", 1, 5)}, nil, catalogQuery},
 		"administration":         {usage{calledOnce("select pg_stat_statements_reset()", 1, 5)}, nil, catalogQuery},
 		"notification":           {usage{calledOnce("SELECT pg_notify($1, $2)", 1, 5)}, nil, current},
 		"function":               {usage{calledOnce("SELECT checkout($1)", 1, 5)}, nil, current},
@@ -164,7 +165,7 @@ func TestOneTimeWritesHaveNoWeightWhateverIsForecast(t *testing.T) {
 		if len(p.Statements) != 2 || got < 0 || p.baseline(got).TimeShare > 1e-6 || p.Statements[got].Rate > 0 {
 			t.Errorf("with %d forecasts, the load is %+v, want the read, and the purge without weight", forecastCount, p.Statements)
 		}
-		if got, want := p.Omissions().String(), "left out imports (1), such as INSERT on posts"; got != want {
+		if got, want := p.Remarks().String(), "left out imports (1), such as INSERT on posts"; got != want {
 			t.Errorf("omissions = %q, want %q", got, want)
 		}
 	}

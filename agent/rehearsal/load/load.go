@@ -6,6 +6,7 @@ import (
 	"context"
 	_ "embed" // for go:embed
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -143,6 +144,10 @@ func (t *Trial) Workload(ctx context.Context) (workload.Options, error) {
 			done := t.Runner.Now().Sub(begun)
 			t.step(phaseOf(p.Factor), int64(done.Seconds()), int64((done + p.Rest).Seconds()), "s")
 		}}
+	if err := t.addSettings(ctx, &o); err != nil {
+		return o, err
+	}
+
 	c, err := t.connect(ctx)
 	if err != nil {
 		return o, err
@@ -154,6 +159,20 @@ func (t *Trial) Workload(ctx context.Context) (workload.Options, error) {
 	}
 	o.Connections = min(cmp.Or(t.Options.connections, 20), max(1, free))
 	return o, nil
+}
+
+// addSettings infers settings only once, because the running application does not know those that a migration introduces.
+func (t *Trial) addSettings(ctx context.Context, o *workload.Options) (err error) {
+	o.Settings = t.Options.Settings
+	if t.Projection.InferredSettings == nil {
+		if t.Projection.InferredSettings, err = workload.InferSettings(ctx, *o); err != nil {
+			return err
+		}
+	}
+
+	o.Settings = maps.Clone(t.Projection.InferredSettings)
+	maps.Copy(o.Settings, t.Options.Settings)
+	return nil
 }
 
 func (t *Trial) factor() float64 { return cmp.Or(t.Options.Factor, t.Lease.Load, 1) }

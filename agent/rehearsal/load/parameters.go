@@ -1,6 +1,7 @@
 package load
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,7 @@ type Options struct {
 	own         []workload.Statement // statements given by the user
 	Roles       []string             // replay only these roles; empty for all
 	dismissed   []string             // identifiers of statements that are left out
+	Settings    map[string]string    // of the application's sessions
 	headroom    bool
 	goal        workload.Goal
 	connections int
@@ -40,6 +42,7 @@ var loadParameters = parameter.List[Options]{
 	{Name: "statements", Read: ReadStatements},
 	{Name: "only_statements", Read: ReadOnlyStatements},
 	{Name: "roles", Read: ReadRoles},
+	{Name: "session_settings", Read: readSessionSettings},
 	{Name: "dismiss", Read: func(o *Options, v string) (err error) {
 		o.dismissed, err = dismiss.Parse(v)
 		return err
@@ -100,6 +103,27 @@ func ReadRoles(o *Options, v string) error {
 	}
 	if slices.Contains(o.Roles, "") {
 		return parameter.Invalid("roles", v, "Give the names of roles of the primary, such as 'shop, reports'.")
+	}
+	return nil
+}
+
+// sessionSetting matches what an application sets to choose its tenant. Other settings of PostgreSQL could change the role or
+// the limits of the load.
+var sessionSetting = regexp.MustCompile(`^(search_path|[a-z_]\w*(\.[a-z_]\w*)+)$`)
+
+func readSessionSettings(o *Options, v string) error {
+	o.Settings = map[string]string{}
+	for item := range strings.FieldsFuncSeq(v, func(r rune) bool { return r == ';' || r == '\n' }) {
+		name, value, hasValue := strings.Cut(item, "=")
+		name = strings.ToLower(strings.TrimSpace(name))
+		if name == "" && !hasValue {
+			continue
+		}
+		if !hasValue || !sessionSetting.MatchString(name) {
+			return parameter.Invalid("session_settings", name,
+				"Give search_path or custom settings with their values, such as 'app.tenant = 7; search_path = tenant_7, public'.")
+		}
+		o.Settings[name] = strings.TrimSpace(value)
 	}
 	return nil
 }

@@ -31,6 +31,9 @@ type Projection struct {
 	TextlessShare float64         // their share of the time in pg_stat_statements
 	Unread        int             // those of them that are not hidden from the agent, and were called since it started
 
+	// InferredSettings is nil until a trial has read them from the unchanged instance. Its values are those of rows.
+	InferredSettings map[string]string
+
 	selected selection
 	origins  map[int]*origin // by index in Statements
 }

@@ -146,7 +146,7 @@ func (t *Trial) lines(p *workload.Report, verdict string) []rehearsal.Statement 
 	n := rehearsal.Notes{verdict, fmt.Sprintf("%.3g of %.3g calls/s", p.Rate, p.IntendedRate)}
 	n.AddIf(t.Projection.unknown > 0, "without %.3g calls/s of statements whose text is not known",
 		t.Projection.unknown*p.Factor)
-	out[0].Note = slices.Concat(n, cost(p.Server), t.Projection.Omissions()).String()
+	out[0].Note = slices.Concat(n, cost(p.Server), t.Projection.Remarks()).String()
 	return out
 }
 

@@ -158,8 +158,12 @@ func (p *Projection) Fingerprint(index int) string {
 	return ""
 }
 
-// Omissions describes what was left out of the load, with one remark for each reason. Catalog queries are not worth one.
-func (p *Projection) Omissions() (remarks rehearsal.Notes) {
+// Remarks describes what was inferred for the load, and what was left out of it for each reason. Catalog queries are not
+// worth a remark.
+func (p *Projection) Remarks() (remarks rehearsal.Notes) {
+	remarks.AddIf(len(p.InferredSettings) > 0, "session settings that were taken from the instance's rows: %s",
+		strings.Join(slices.Sorted(maps.Keys(p.InferredSettings)), ", "))
+
 	const examples = 3
 	omitted := map[class][]string{}
 	for _, o := range p.selected.sorted() {

@@ -85,7 +85,7 @@ func transactionGroups(statements []workload.Statement, written []forecast.Trans
 		for range maxVariants {
 			g := takeGroup(candidates, t.Shapes)
 			if len(g.Statements) > 1 && g.Rate > 0 && len(out) < maxGroups {
-				g.Duration = transactionDuration(ages[lockSeries(t.Writes[0])], writeRate(writers, t.Writes[0]))
+				g.Duration = TransactionDuration(ages[lockSeries(t.Writes[0])], writeRate(writers, t.Writes[0]))
 				out = append(out, g)
 			}
 		}
@@ -119,9 +119,9 @@ func takeGroup(candidates [][]writer, shapes []forecast.WriteShape) workload.Gro
 	return g
 }
 
-// transactionDuration estimates how long the transactions that write to a table last, from the sampled age of the
+// TransactionDuration estimates how long the transactions that write to a table last, from the sampled age of the
 // oldest one. A batch job can distort the ages, so the result is limited by what Little's law gives for the rate.
-func transactionDuration(ages []forecast.Reading, rate float64) time.Duration {
+func TransactionDuration(ages []forecast.Reading, rate float64) time.Duration {
 	var busy []float64
 	for _, age := range ages {
 		if age.Value > 0 {

@@ -80,7 +80,7 @@ func TestDurationOfTransactionsIgnoresBatchJobs(t *testing.T) {
 		{1, 0.5, 0.001, 0, 0},
 	} {
 		ages := append(slices.Repeat([]forecast.Reading{{Value: c.age}}, c.busy), make([]forecast.Reading, 1000-c.busy)...)
-		if got := transactionDuration(ages, c.rate); got < c.low || got > c.high {
+		if got := TransactionDuration(ages, c.rate); got < c.low || got > c.high {
 			t.Errorf("duration = %v, want %+v", got, c)
 		}
 	}

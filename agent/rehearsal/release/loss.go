@@ -52,16 +52,13 @@ func readTableStates(ctx context.Context, server *host.Lease) ([]tableState, err
 	return rehearsal.OwnerRows[tableState](ctx, server, sqlFile("loss_tables"))
 }
 
-// readInstance must be called before the instance is copied.
-func (w *lossWatch) readInstance(ctx context.Context, t *measurement) error {
+func readInstanceTables(ctx context.Context, t *measurement) ([]tableState, error) {
 	instance, err := t.runner.Instances.Use(ctx, t.Instance)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer instance.Release()
-
-	w.instance, err = readTableStates(ctx, instance)
-	return err
+	return readTableStates(ctx, instance)
 }
 
 // record fills in t.Changed. The migration and the load must have ended.

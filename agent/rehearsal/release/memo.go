@@ -20,7 +20,8 @@ const memoLifetime = 24 * time.Hour
 type storedMemo struct {
 	workload.Memo
 	baseline  storedRun
-	nextXID   string // changes with every write to the instance
+	state     instanceState     // on which the probes were made
+	settings  map[string]string // that the user has given
 	createdAt time.Time
 }
 
@@ -64,6 +65,17 @@ func (s storedRun) reportFor(o workload.Options) *workload.Report {
 		}
 	}
 	return report
+}
+
+// without returns the run without the result of a statement whose tables have changed.
+func (s storedRun) without(text string) storedRun {
+	if s.report != nil {
+		s.report = new(*s.report)
+		s.report.Statements = slices.DeleteFunc(slices.Clone(s.report.Statements), func(result workload.Result) bool {
+			return s.load.Statements[result.Index].Text == text
+		})
+	}
+	return s
 }
 
 // ratesOf returns the rate of each statement and transaction of a load, by its text.
@@ -115,52 +127,74 @@ func loadMemo(ctx context.Context, t *measurement) (storedMemo, func(storedMemo)
 }
 
 // measureBefore chooses the parameters and measures the load before a migration. It calls only the statements that no
-// earlier test has called on the same rows.
+// earlier test has called on the same relations.
 func measureBefore(ctx context.Context, t *measurement) error {
-	state, err := rehearsal.OwnerRows[struct{ NextXID string }](ctx, t.candidate,
+	copied, err := rehearsal.OwnerRows[struct{ NextXID string }](ctx, t.candidate,
 		"SELECT pg_snapshot_xmax(pg_current_snapshot())::text")
 	if err != nil {
 		return err
 	}
-	if t.access, err = readAccess(ctx, t, state[0].NextXID); err != nil {
+	nextXID := copied[0].NextXID
+	if t.access, err = readAccess(ctx, t, nextXID); err != nil {
 		return err
 	}
 	stored, store := loadMemo(ctx, t)
-	if t.runner.Now().Sub(stored.createdAt) >= memoLifetime {
-		stored = storedMemo{nextXID: state[0].NextXID, createdAt: t.runner.Now()}
+	if t.runner.Now().Sub(stored.createdAt) >= memoLifetime || !maps.Equal(stored.settings, t.options.load.Settings) {
+		stored = storedMemo{settings: t.options.load.Settings, createdAt: t.runner.Now()}
 	}
-
-	// Most parameters survive a change of the instance, and trying them is faster than choosing new ones.
-	isUnchanged := stored.nextXID == state[0].NextXID
-	if !isUnchanged {
-		if err := t.prepareReplay(ctx, stored.Memo); err != nil {
+	state := stored.state
+	if state.nextXID != nextXID {
+		if state, err = readInstanceState(ctx, t, nextXID); err != nil {
 			return err
 		}
-		probes, err := t.probeAll(ctx, "before", t.candidate)
-		if err != nil {
-			return err
-		}
-		stored.Memo = t.replay.Renewed(probes)
-		stored.baseline = storedRun{}
-		stored.nextXID = state[0].NextXID
 	}
 
 	if err := t.prepareReplay(ctx, stored.Memo); err != nil {
 		return err
 	}
+	valid := t.replay.Remembered()
+	maps.DeleteFunc(valid, func(i int, p *workload.Probe) bool {
+		isOutdated := state.differsFor(p, stored.state)
+		if isOutdated {
+			stored.baseline = stored.baseline.without(t.Projection.Statements[i].Text)
+		}
+		return isOutdated
+	})
+	t.Remembered = len(valid)
 	if stored.baseline, err = measureBaseline(ctx, t, stored.baseline); err != nil {
 		return err
 	}
-	remembered := t.replay.Remembered()
-	if t.Before, err = t.probeExcept(ctx, "before", t.candidate, remembered); err != nil {
+	if err := probeBefore(ctx, t, valid); err != nil {
 		return err
 	}
-	maps.Copy(t.Before, remembered)
-	if isUnchanged {
-		t.Remembered = len(remembered)
+
+	// Most parameters survive a change of their tables, and trying them is faster than choosing new ones.
+	if outdated := t.replay.Outdated(t.Before); len(outdated) > 0 {
+		maps.DeleteFunc(t.Before, func(i int, _ *workload.Probe) bool { return outdated[i] })
+		if err := t.prepareReplay(ctx, t.replay.Memo(t.Before)); err != nil {
+			return err
+		}
+		if err := probeBefore(ctx, t, t.replay.Remembered()); err != nil {
+			return err
+		}
 	}
 
 	stored.Memo = t.replay.Memo(t.Before)
+	stored.state = state
 	store(stored)
 	return nil
+}
+
+// probeBefore fills in t.Before, and calls the statements that have no known probe.
+func probeBefore(ctx context.Context, t *measurement, known map[int]*workload.Probe) (err error) {
+	t.Before, err = t.probeSome(ctx, judge.PhaseBefore, t.candidate, func(i int) judge.Repetition {
+		if known[i] != nil {
+			return judge.RepeatNothing
+		}
+		return judge.RepeatCalls
+	})
+	if err == nil {
+		maps.Copy(t.Before, known)
+	}
+	return err
 }

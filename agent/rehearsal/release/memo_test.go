@@ -43,7 +43,7 @@ func (i *registeredInstance) Copy(ctx context.Context, name string) (*host.Lease
 	return lease, nil
 }
 
-func TestLaterTestsReuseMeasurementsUntilTheInstanceChanges(t *testing.T) {
+func TestLaterTestsReuseMeasurementsUntilTheirTablesChange(t *testing.T) {
 	t.Parallel()
 	instance := newRegisteredInstance(t)
 	instance.differences = difference.Record{{Kind: difference.Excluded, Table: "public.customers"}}
@@ -55,16 +55,16 @@ func TestLaterTestsReuseMeasurementsUntilTheInstanceChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	var ranBaseline atomic.Bool
+	var baselineRuns atomic.Int32
+	var lastPhase atomic.Value
 	instance.OnPhase = func(phase string) {
-		if phase == judge.BaselineRun {
-			ranBaseline.Store(true)
+		if lastPhase.Swap(phase) != phase && phase == judge.BaselineRun {
+			baselineRuns.Add(1)
 		}
 	}
 
 	check := func(script, verdict string, wantReuse bool) {
 		t.Helper()
-		ranBaseline.Store(false)
 		p, err := Run(t.Context(), r, Request{Instance: "next", Script: script, Params: map[string]string{"duration": "10ms",
 			"max_block": "1 min", "only_statements": "on", "statements": "60/s: SELECT total FROM orders WHERE id = $1"}})
 		if err != nil {
@@ -74,16 +74,21 @@ func TestLaterTestsReuseMeasurementsUntilTheInstanceChanges(t *testing.T) {
 		if p.Verdict != verdict || reused != wantReuse {
 			t.Errorf("%s: got %s (%s), reuse %t; want %s, reuse %t", script, p.Verdict, p.Reason, reused, verdict, wantReuse)
 		}
-		if ranBaseline.Load() == wantReuse {
-			t.Errorf("%s: ran the load without the change = %t, want %t", script, ranBaseline.Load(), !wantReuse)
-		}
 	}
 
 	check("ALTER TABLE customers ADD x int NOT NULL DEFAULT 0, ALTER id TYPE int USING id::int", rehearsal.Pass, false)
 	check("ALTER TABLE orders DROP CONSTRAINT orders_pkey", rehearsal.Fail, true)
-	instance.Run("next", "DELETE FROM public.orders WHERE id > 10")
-	check("ALTER TABLE customers ADD x int NOT NULL", rehearsal.Unknown, false)
+	instance.Run("next", "ALTER TABLE public.customers ADD y int")
+	check("ALTER TABLE orders DROP CONSTRAINT orders_pkey", rehearsal.Fail, true)
+	for _, deployment := range []string{"ALTER TABLE public.orders ADD y int", "CREATE FUNCTION public.f() RETURNS int RETURN 1",
+		"DELETE FROM public.orders WHERE id > 10; ANALYZE public.orders"} {
+		instance.Run("next", deployment)
+		check("ALTER TABLE customers ADD x int NOT NULL", rehearsal.Unknown, false)
+	}
 	check("UPDATE orders SET id = -id", rehearsal.Unknown, true) // only new keys can show that it finds no rows
+	if got := baselineRuns.Load(); got != 1 {
+		t.Errorf("runs of the load without the change = %d, want 1", got)
+	}
 }
 
 func TestStoredRunServesOnlySimilarLoads(t *testing.T) {

@@ -75,7 +75,7 @@ func readReleaseOptions(kind string, params map[string]string) (o releaseOptions
 		return err
 	}})
 	loadParams := map[string]string{}
-	for _, name := range strings.Fields("statements only_statements roles dismiss hour load quantile connections") {
+	for _, name := range strings.Fields("statements only_statements roles session_settings dismiss hour load quantile connections") {
 		list = append(list, parameter.Definition[releaseOptions]{Name: name, Read: func(_ *releaseOptions, v string) error {
 			loadParams[name] = v
 			return nil

@@ -1,6 +1,7 @@
 package release
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -17,12 +18,12 @@ import (
 
 // probeAll calls every statement on a copy.
 func (t *measurement) probeAll(ctx context.Context, phase string, c *host.Lease) (map[int]*workload.Probe, error) {
-	return t.probeExcept(ctx, phase, c, nil)
+	return t.probeSome(ctx, phase, c, func(int) judge.Repetition { return judge.RepeatCalls })
 }
 
-// probeExcept calls the statements that have no known probe.
-func (t *measurement) probeExcept(ctx context.Context, phase string, c *host.Lease,
-	known map[int]*workload.Probe) (map[int]*workload.Probe, error) {
+// probeSome calls or only plans the statements, and returns no probe of those that need neither.
+func (t *measurement) probeSome(ctx context.Context, phase string, c *host.Lease,
+	repetitionOf func(index int) judge.Repetition) (map[int]*workload.Probe, error) {
 	o, err := t.workload(ctx, c)
 	if err != nil {
 		return nil, err
@@ -30,7 +31,8 @@ func (t *measurement) probeExcept(ctx context.Context, phase string, c *host.Lea
 	if phase == judge.PhaseAfter && !t.Kind.ChangesServer() {
 		o.PlanOnly = map[int]bool{}
 		for i, p := range t.Before {
-			o.PlanOnly[i] = p.TimedOut() // another call would take as long, and could not be compared
+			// After a timeout, another call would take as long, and could not be compared.
+			o.PlanOnly[i] = p.TimedOut() || repetitionOf(i) == judge.RepeatPlan
 		}
 	}
 
@@ -39,18 +41,14 @@ func (t *measurement) probeExcept(ctx context.Context, phase string, c *host.Lea
 	return t.replay.Probe(ctx, o, func(i int) bool {
 		t.step(phase, done, total, "statements")
 		done++
-		return known[i] == nil
+		return repetitionOf(i) != judge.RepeatNothing
 	})
 }
 
-// probeAfter repeats the calls on the changed copy, and fills in t.Compared.
+// probeAfter repeats the calls that the change can reach on the changed copy, and fills in t.Compared.
 func (t *measurement) probeAfter(ctx context.Context) error {
-	after, err := t.probeAll(ctx, judge.PhaseAfter, t.candidate)
-	if err != nil {
-		return err
-	}
-	for i, p := range after {
-		t.Compared[i] = &judge.Comparison{Before: t.Before[i], After: p}
+	for i, p := range t.Before {
+		t.Compared[i] = &judge.Comparison{Before: p}
 	}
 	for _, s := range t.Skipped {
 		if t.Projection.OmitIfObsolete(s) {
@@ -65,6 +63,9 @@ func (t *measurement) probeAfter(ctx context.Context) error {
 		c.Uses = t.replay.Uses(i)
 	}
 
+	if err := t.repeatCalls(ctx); err != nil {
+		return err
+	}
 	if err := t.discountDeadRows(ctx); err != nil {
 		return err
 	}
@@ -75,6 +76,33 @@ func (t *measurement) probeAfter(ctx context.Context) error {
 		return err
 	}
 	return t.recheck(ctx)
+}
+
+// repeatCalls gives each comparison its calls after the change. It makes only those that the judge needs.
+func (t *measurement) repeatCalls(ctx context.Context) error {
+	repetitions := t.Repetitions()
+	after, err := t.probeSome(ctx, judge.PhaseAfter, t.candidate, func(i int) judge.Repetition { return repetitions[i] })
+	if err != nil {
+		return err
+	}
+
+	isReplanned := map[int]bool{}
+	for i, before := range t.Before {
+		c := t.Compared[i]
+		c.After = cmp.Or(after[i], before)
+		switch {
+		case repetitions[i] == judge.RepeatCalls || c.After.Rejected != nil:
+		case c.After.Plan != before.Plan && !before.TimedOut():
+			isReplanned[i] = true
+		default:
+			planned := c.After
+			c.IsUncalled = true
+			c.After = new(*before)
+			c.After.Columns = planned.Columns
+			c.After.RejectedTypes = planned.RejectedTypes
+		}
+	}
+	return t.probeAgain(ctx, func(i int) bool { return isReplanned[i] })
 }
 
 // discountDeadRows repeats the statements that are slower for no evident reason, after a VACUUM of their tables. A

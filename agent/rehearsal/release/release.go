@@ -178,7 +178,7 @@ func (t *measurement) run(ctx context.Context) (err error) {
 			return err
 		}
 	} else if t.Kind != judge.QueriesOnly {
-		if err := t.losses.readInstance(ctx, t); err != nil {
+		if t.losses.instance, err = readInstanceTables(ctx, t); err != nil {
 			return err
 		}
 	}
@@ -195,20 +195,25 @@ func (t *measurement) run(ctx context.Context) (err error) {
 	}
 	instance.Release() // the copy needs its connection slot
 
-	// Selecting the load waits for the primary's statistics, and copying waits for the disk.
+	// Selecting the load waits for the primary's statistics, while copying waits for the disk and then for the
+	// primary's schema.
 	t.step("copy", 0, 1, "copies")
 	var copying errgroup.Group
-	copying.Go(func() error { return t.copyInstance(ctx, place) })
+	var compareErr error
+	copying.Go(func() error {
+		if err := t.copyInstance(ctx, place); err != nil {
+			return err
+		}
+		compareErr = readDifferences(ctx, t)
+		return nil
+	})
 	selectErr := t.selectLoad(ctx, instance.Details)
 	if err := copying.Wait(); err != nil {
 		return err
 	}
 	release := sync.OnceFunc(t.candidate.Release)
 	defer release()
-	if selectErr != nil {
-		return selectErr
-	}
-	if err := readDifferences(ctx, t); err != nil {
+	if err := cmp.Or(selectErr, compareErr); err != nil {
 		return err
 	}
 

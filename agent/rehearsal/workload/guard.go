@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"maps"
 	"net"
 	"path/filepath"
 
@@ -22,17 +23,19 @@ func NewGuard(server host.Control, primary string) Guard {
 
 // Session opens a connection of the load's own role.
 func (o Options) Session(ctx context.Context) (*pgx.Conn, error) {
-	return o.Guard.connect(ctx, o.Connect, "foreshadow probe")
+	return o.connect(ctx, o.Connect, "foreshadow probe")
 }
 
-// connect opens a connection with the given application_name, and rejects it unless the server is an instance.
-func (g Guard) connect(ctx context.Context, open Connect, application string) (*pgx.Conn, error) {
+// connect opens a connection with the given application_name and o.Settings, and rejects it unless the server is an instance.
+func (o Options) connect(ctx context.Context, open Connect, application string) (*pgx.Conn, error) {
 	conn, err := open(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("connect to the instance: %w", err)
 	}
-	if err = g.check(ctx, conn); err == nil {
-		_, err = conn.Exec(ctx, "SELECT set_config('application_name', $1, false)", application)
+	if err = o.Guard.check(ctx, conn); err == nil {
+		settings := map[string]string{"application_name": application}
+		maps.Copy(settings, o.Settings)
+		_, err = conn.Exec(ctx, "SELECT set_config(key, value, false) FROM json_each_text($1)", settings)
 	}
 	if err != nil {
 		_ = conn.Close(context.WithoutCancel(ctx))

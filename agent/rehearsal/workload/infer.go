@@ -30,7 +30,7 @@ var (
 	keyErrors = []string{"42803", "42P10"}
 
 	commonTypes = []uint32{pgtype.Int4OID, pgtype.TextOID, pgtype.BoolOID, pgtype.IntervalOID, pgtype.TimestamptzOID,
-		pgtype.Int4ArrayOID}
+		pgtype.Int4ArrayOID, pgtype.JSONOID}
 )
 
 // IsTypeError reports whether a rejection may be due to the types that were chosen for the parameters.

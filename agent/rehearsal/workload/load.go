@@ -64,12 +64,12 @@ func openAny(ctx context.Context, o Options) (*load, error) {
 		recipes: make([]*recipe, len(o.Statements)), types: make([][]uint32, len(o.Statements)),
 		resultTypes: map[uint32]Column{}}
 	l.name = "foreshadow load " + strconv.FormatInt(time.Now().UnixNano(), 36)
-	conn, err := o.Guard.connect(ctx, o.Connect, l.name)
+	conn, err := o.connect(ctx, o.Connect, l.name)
 	if err != nil {
 		return nil, err
 	}
 	defer closeSession(conn)
-	if l.watch, err = o.Guard.connect(ctx, o.Connect, watchName); err != nil {
+	if l.watch, err = o.connect(ctx, o.Connect, watchName); err != nil {
 		return nil, err
 	}
 	if err := l.prepare(ctx, conn); err != nil {
@@ -274,7 +274,7 @@ type session struct {
 
 // connect opens a session and prepares the busiest statements in advance.
 func (l *load) connect(ctx context.Context) (*session, error) {
-	conn, err := l.o.Guard.connect(ctx, l.o.Connect, l.name)
+	conn, err := l.o.connect(ctx, l.o.Connect, l.name)
 	if err != nil {
 		return nil, err
 	}

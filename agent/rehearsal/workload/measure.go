@@ -48,7 +48,7 @@ func Measure(ctx context.Context, o Options, like []Measurement, shift time.Dura
 		return nil, err
 	}
 	defer l.close()
-	conn, err := o.Guard.connect(ctx, o.Connect, l.name)
+	conn, err := o.connect(ctx, o.Connect, l.name)
 	if err != nil {
 		return nil, err
 	}

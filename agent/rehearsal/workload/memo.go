@@ -26,7 +26,7 @@ func (r *Replay) Memo(probes map[int]*Probe) Memo {
 	for i, p := range probes {
 		used := r.l.recipes[i]
 		if known := r.l.remembered(i); known != nil {
-			memo[used.SQL] = known
+			memo[used.SQL] = &remembered{known.recipe, known.calls, *p}
 			continue
 		}
 		if masking.ReadsClock(used.SQL, nil) { // its rows can change with time alone
@@ -47,22 +47,19 @@ func (r *Replay) Memo(probes map[int]*Probe) Memo {
 	return memo
 }
 
-// Renewed is like Memo for an instance that has changed since Options.Memo was made. It takes new probes of all
-// statements, and omits those whose old parameters now have other outcomes.
-func (r *Replay) Renewed(probes map[int]*Probe) Memo {
+// Outdated takes the probes of all statements, and returns the indexes of those whose remembered parameters now have other
+// outcomes, because the instance has changed since Options.Memo was made.
+func (r *Replay) Outdated(probes map[int]*Probe) map[int]bool {
 	sameOutcome := func(a, b Outcome) bool { return a.Rows == b.Rows && (a.Err == nil) == (b.Err == nil) }
-	memo := r.Memo(probes)
+	outdated := map[int]bool{}
 	for i, old := range r.Remembered() {
 		now := probes[i]
 		n := min(len(old.Calls), len(now.Calls))
-		sql := r.l.parsed[i].SQL
-		if slices.EqualFunc(old.Calls[:n], now.Calls[:n], sameOutcome) && emptyTables(old) == emptyTables(now) {
-			memo[sql] = &remembered{memo[sql].recipe, memo[sql].calls, *now}
-		} else {
-			delete(memo, sql)
+		if !slices.EqualFunc(old.Calls[:n], now.Calls[:n], sameOutcome) || emptyTables(old) != emptyTables(now) {
+			outdated[i] = true
 		}
 	}
-	return memo
+	return outdated
 }
 
 // emptyTables counts the tables from which no parameters could be drawn.

@@ -20,7 +20,7 @@ type Recheck struct {
 
 // Recheck examines the statements with the given indexes on the changed copy.
 func (r *Replay) Recheck(ctx context.Context, o Options, indexes []int) (map[int]Recheck, error) {
-	conn, err := o.Guard.connect(ctx, o.Connect, "foreshadow probe")
+	conn, err := o.connect(ctx, o.Connect, "foreshadow probe")
 	if err != nil {
 		return nil, err
 	}

@@ -98,7 +98,7 @@ func conclusiveCalls(calls, withStates []Outcome) (kept []Outcome) {
 // Run is like the function Run, but ignores o.Goal.
 func (r *Replay) Run(ctx context.Context, o Options) (_ *Report, err error) {
 	r.l.o = o
-	if r.l.watch, err = o.Guard.connect(ctx, o.Connect, watchName); err != nil {
+	if r.l.watch, err = o.connect(ctx, o.Connect, watchName); err != nil {
 		return nil, err
 	}
 	defer r.l.close()

@@ -132,10 +132,10 @@ func (l *load) failsOnlyUnder(ctx context.Context, other, own *pgconn.PgConn, i 
 func (c caller) connect(ctx context.Context, o Options, application string) (*pgx.Conn, error) {
 	if c.needsLogin {
 		login := func(ctx context.Context) (*pgx.Conn, error) { return o.Roles.Login(ctx, c.role) }
-		return o.Guard.connect(ctx, login, application)
+		return o.connect(ctx, login, application)
 	}
 
-	conn, err := o.Guard.connect(ctx, o.Connect, application)
+	conn, err := o.connect(ctx, o.Connect, application)
 	if err != nil || c.role == "" {
 		return conn, err
 	}

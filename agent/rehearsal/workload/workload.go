@@ -66,8 +66,9 @@ type Guard struct {
 
 type Options struct {
 	Guard      Guard
-	Connect    Connect // connects as the load's own role, which samples the rows
-	Roles      Roles   // if nil, all statements run under the load's own role
+	Connect    Connect           // connects as the load's own role, which samples the rows
+	Roles      Roles             // if nil, all statements run under the load's own role
+	Settings   map[string]string // of each session, as the application would set them
 	Statements []Statement
 	Groups     []Group
 	Lineages   []change.Lineage // the earlier names of the primary's tables and columns

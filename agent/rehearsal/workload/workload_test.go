@@ -200,7 +200,7 @@ func TestGuardRefusesServersThatCouldBeThePrimary(t *testing.T) {
 
 	// The primary may have been made of the same template.
 	own := Guard{SocketDir: server.SocketDir(), Primary: identifier, Postmaster: server.PID()}
-	conn, err := own.connect(t.Context(), plainConnect(server), "")
+	conn, err := (Options{Guard: own}).connect(t.Context(), plainConnect(server), "")
 	if err != nil {
 		t.Fatal("the instance itself is refused:", err)
 	}

@@ -131,6 +131,8 @@ func (p *parser) addExecute(command codeStatement) {
 		p.AffectsAll = true
 	case literal < 0 || !isDDL(command.tokens[literal].Value):
 		p.markOpaque("$code$" + command.String() + "$code$") // so that the names in its strings count
+	default:
+		p.IsUnconfined = true
 	}
 }
 

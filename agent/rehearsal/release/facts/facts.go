@@ -27,6 +27,7 @@ type Step struct {
 	Loops, HasLimit bool
 	SetsLockTimeout bool
 	AffectsAll      bool // it changes something that any statement can depend on, such as a role's settings
+	IsUnconfined    bool // it may influence statements that use none of the relations that it names or locks
 
 	Scans           bool         // its DDL has read the rows of a table
 	Constraints     []Constraint // that it has added or validated on tables that existed before the migration
@@ -102,6 +103,7 @@ func (s *Step) AddLock(table string, isWrite bool) {
 // markOpaque records that the step runs unknown statements, which may use any table that the code names.
 func (s *Step) markOpaque(code string) {
 	s.IsOpaque = true
+	s.IsUnconfined = true
 	maps.Copy(s.Names, difference.NamesIn(code))
 	maps.Copy(s.UsedTables, difference.NamesIn(code))
 }

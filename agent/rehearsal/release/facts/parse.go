@@ -46,6 +46,7 @@ func (p *parser) addStatement(sql string) {
 	}
 
 	maps.Copy(p.Names, difference.NamesIn(sql))
+	p.IsUnconfined = p.IsUnconfined || !isConfined(pgquery.Content(node))
 	statement := Statement{SQL: sql}
 	switch n := pgquery.Content(node).(type) {
 	case *pg.SelectStmt, *pg.InsertStmt, *pg.UpdateStmt, *pg.DeleteStmt, *pg.MergeStmt:
@@ -120,6 +121,9 @@ func (p *parser) addCall(sql string, call *pg.FuncCall) {
 	name := pgquery.Last(call.Funcname)
 	if p.routines[name] {
 		p.markOpaque(sql)
+	}
+	if name == "setval" {
+		p.IsUnconfined = true
 	}
 	if name == "set_config" && len(call.Args) > 0 && call.Args[0].GetAConst().GetSval().GetSval() == "lock_timeout" {
 		p.SetsLockTimeout = true

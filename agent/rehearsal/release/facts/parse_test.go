@@ -68,3 +68,24 @@ func TestUnknownCodeMayUseAllTablesThatItNames(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyKnownKindsOfStatementsAreConfinedToTheirRelations(t *testing.T) {
+	t.Parallel()
+	for sql, isConfined := range map[string]bool{
+		"BEGIN; SET lock_timeout = 5; ALTER TABLE t ADD n int; COMMIT": true,
+		"DO $$BEGIN DROP INDEX i; END$$":                               true,
+		"GRANT SELECT ON t TO web":                                     true,
+		"ANALYZE t":                                                    true,
+		"ANALYZE":                                                      false,
+		"REVOKE readers FROM web":                                      false,
+		"DROP OPERATOR === (int, int)":                                 false,
+		"ALTER SCHEMA a RENAME TO b":                                   false,
+		"ALTER SEQUENCE s RESTART":                                     false,
+		"SELECT f()":                                                   false,
+		"DO $$BEGIN EXECUTE format('DROP %s', 'CAST (a AS b)'); END$$": false,
+	} {
+		if got := !Parse(sql, Names{"f": true}).IsUnconfined; got != isConfined {
+			t.Errorf("%s: is confined = %t, want %t", sql, got, isConfined)
+		}
+	}
+}

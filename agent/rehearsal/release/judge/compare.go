@@ -35,6 +35,7 @@ const (
 	adviceDefault    = "Keep a default in the database, or allow NULL, until every running version supplies the column."
 	adviceTypes      = "Drivers such as pgJDBC and Npgsql declare them; first deploy a version that works with both types. " +
 		"If the application sends these values without a type, as node-postgres does, set untyped_parameters = on."
+	adviceSetting  = "Give the value that the application's sessions set in the parameter session_settings."
 	adviceSequence = "The sequence returns values that are in use. End the migration with: "
 	adviceIndex    = "Keep the index, or first build a replacement with CREATE INDEX CONCURRENTLY."
 	adviceAnalyze  = "The plan has changed. End the migration with ANALYZE if it changes the type of a column, " +
@@ -109,8 +110,13 @@ func (r *Record) judgeStatement(c *Comparison) statementVerdict {
 		return statementVerdict{verdict: rehearsal.Unknown, problem: "fails" + after + " if its driver declares parameter types",
 			detail: Refusal(c.After.RejectedTypes), advice: adviceTypes, suspect: true}
 	case old.Failed() == old.Calls && old.Calls > 0:
-		return statementVerdict{verdict: rehearsal.Unknown,
+		f := statementVerdict{verdict: rehearsal.Unknown,
 			problem: "fails before " + subjects[r.Kind] + " too (SQLSTATE " + errorCodes(old) + ")"}
+		if lacksSetting(c.Before.Calls[0].Err) {
+			f.detail = Refusal(c.Before.Calls[0].Err)
+			f.advice = adviceSetting
+		}
+		return f
 	case !catalogQuery && (moreCPU || c.takesLonger(elapsedTime, timeMargin)) && newReach(r).influenceOn(c) >= slowsDown:
 		if r.Saturated && !moreCPU {
 			return statementVerdict{verdict: rehearsal.Unknown, problem: "has an unknown latency, because the host was saturated",
@@ -237,6 +243,11 @@ func isNewError(before, after workload.Outcome) bool {
 
 // isRaised reports whether an error comes from a RAISE statement of PL/pgSQL.
 func isRaised(e *pgconn.PgError) bool { return e.Routine == "exec_stmt_raise" }
+
+// lacksSetting reports whether an error, which may be nil, comes from reading a setting that the session does not have.
+func lacksSetting(e *pgconn.PgError) bool {
+	return e != nil && e.Code == sqlerr.UndefinedObject && (e.Routine == "find_option" || e.Routine == "GetConfigOptionByName")
+}
 
 // statesUnavailable returns why a statement was not compared with all the states that the application writes, or "".
 func (c *Comparison) statesUnavailable() string {

@@ -9,6 +9,7 @@ import (
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/forecast"
 	"foreshadow/forecast/risk"
+	"foreshadow/forecast/series"
 )
 
 // sampledAges sets a lock series with a reading every 10 seconds for an hour. It ends with the given values.
@@ -88,9 +89,23 @@ func TestOppositeLockOrderIsWeighedByItsVictims(t *testing.T) {
 	slow := all(requestsLock("a", 1), requestsLock("b", 1.4))
 	fast := all(requestsLock("a", 1), requestsLock("b", 1.005))
 	opposite := writes(10, "update b", "insert c", "update a")
+	holdsB := func(ages ...float64) edit {
+		return func(r *Record) {
+			id := series.LockWriters.Of("b")
+			r.Contention.Ages = map[string][]forecast.Reading{}
+			for _, age := range ages {
+				r.Contention.Ages[id] = append(r.Contention.Ages[id], forecast.Reading{Value: age})
+			}
+		}
+	}
+	checkVerdicts(t, Script, []verdictCase{
+		{"slow transactions", all(fast, opposite, holdsB(0.1, 0, 0.05, 0.02, 0, 0.04)), fail, "expected to meet the migration"},
+		{"quick transactions", all(fast, opposite, holdsB(0.001, 0, 0.002, 0.002, 0, 0.004)), pass, "unlikely"},
+		{"one long job", all(fast, opposite, holdsB(append(make([]float64, 100), 0.3, 0.4, 0.5)...)), pass, "unlikely"},
+	})
 
 	checkVerdicts(t, Script, []verdictCase{
-		{"opposite order", all(slow, opposite), fail, "4.0 times"},
+		{"opposite order", all(slow, opposite), fail, "4.0 of these transactions"},
 		{"same order", all(slow, writes(10, "update a", "update b", "insert a")), pass, ""},
 		{"fast", all(fast, opposite), pass, "is unlikely"},
 		{"fast under heavy traffic", all(fast, writes(500, "update b", "update a")), fail, "deadlock"},

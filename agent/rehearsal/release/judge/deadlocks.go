@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/load"
 	"foreshadow/agent/rehearsal/workload"
+	"foreshadow/forecast/series"
 	"foreshadow/sql/units"
 )
 
@@ -25,7 +27,8 @@ const (
 // migration locks them.
 type inversion struct {
 	first, later LockRequest // as met by the most frequent of them
-	victims      float64     // the expected number that start between the two requests
+	victims      float64     // the expected number that start between the two requests, or are running at the first
+	running      float64     // the latter part, which a faster migration does not reduce
 }
 
 func (i inversion) window() time.Duration {
@@ -38,8 +41,11 @@ func (i inversion) verdict(holds []LockHold) string {
 	if i.victims < maxVictims {
 		return rehearsal.Pass
 	}
+	if i.running >= maxVictims {
+		return rehearsal.Fail
+	}
 	h := cmp.Or(strongestHold(holds, i.first.OID), LockHold{Held: i.window()})
-	return h.verdict(time.Duration(float64(h.Held) * maxVictims / i.victims))
+	return h.verdict(time.Duration(float64(h.Held) * (maxVictims - i.running) / (i.victims - i.running)))
 }
 
 // checkDeadlocks objects to deadlocks in the test, and to those that the primary's transactions make likely.
@@ -71,12 +77,12 @@ func judgeWriteOrder(j *judgment) (found findings) {
 	switch {
 	case verdict == rehearsal.Pass && HasDeadlock(j.Runs[MigrationRun]): // the test has met one, however unlikely
 	case verdict == rehearsal.Pass:
-		found.remark("%s; a deadlock is unlikely, unless its transactions are slow or its traffic rises", cause)
+		found.remark("%s; a deadlock is unlikely, unless its transactions become slower or more frequent", cause)
 	case worst.later.givesUpWithin(deadlockTimeout - window):
 		found.remark("%s; the migration is likely to time out there, which prevents a deadlock", cause)
 	default:
 		found.add(objection(verdict, "the migration is likely to deadlock with the application",
-			fmt.Sprintf("%s, %.1f times in such a period", cause, worst.victims), actionDeadlock))
+			fmt.Sprintf("%s; %.1f of these transactions are expected to meet the migration", cause, worst.victims), actionDeadlock))
 	}
 	return found
 }
@@ -100,9 +106,13 @@ func (c Contention) worstInversion() (worst inversion) {
 		for _, period := range slices.Sorted(maps.Keys(c.Written)) {
 			var total inversion
 			for _, t := range slices.Backward(c.Written[period]) {
-				if first, later := findInversion(transactions[id], t.Writes); first.At < later.At {
-					total = inversion{first, later, total.victims + (later.At-first.At)*float64(t.Count)/period.Seconds()}
+				first, later := findInversion(transactions[id], t.Writes)
+				if first.At >= later.At {
+					continue
 				}
+				rate := float64(t.Count) / period.Seconds()
+				running := rate * c.writerDuration(later.Table, period).Seconds()
+				total = inversion{first, later, total.victims + running + rate*(later.At-first.At), total.running + running}
 			}
 			if total.victims > worst.victims {
 				worst = total
@@ -110,6 +120,17 @@ func (c Contention) worstInversion() (worst inversion) {
 		}
 	}
 	return worst
+}
+
+// writerDuration estimates for how long a transaction of the application holds a table that it has written.
+func (c Contention) writerDuration(table string, period time.Duration) time.Duration {
+	var writers float64
+	for _, t := range c.Written[period] {
+		if slices.ContainsFunc(t.Writes, func(write string) bool { return strings.HasSuffix(write, " "+table) }) {
+			writers += float64(t.Count)
+		}
+	}
+	return load.TransactionDuration(c.Ages[series.LockWriters.Of(table)], writers/period.Seconds())
 }
 
 // findInversion returns the earliest request for any written table, and the request for the table that is written first.

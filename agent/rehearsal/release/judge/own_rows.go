@@ -15,7 +15,6 @@ import (
 	"foreshadow/agent/rehearsal/dismiss"
 	"foreshadow/agent/rehearsal/release/facts"
 	"foreshadow/agent/rehearsal/workload"
-	"foreshadow/sql/sqlerr"
 )
 
 // OwnRows holds the writes to a table with its own rows, which stand for those of an application that is not known.
@@ -100,8 +99,7 @@ func (r *Record) newOwnError(c ownChange) *pgconn.PgError {
 // isTriggerFault reports whether an error comes from code, and is neither intended nor due to a setting that only the
 // application's sessions have. A constraint may also reject a trigger's write on purpose, or for the lack of that setting.
 func (r *Record) isTriggerFault(c ownChange, e *pgconn.PgError) bool {
-	lacksSetting := e.Code == sqlerr.UndefinedObject && (e.Routine == "find_option" || e.Routine == "GetConfigOptionByName")
-	if e.Where == "" || isRaised(e) || lacksSetting {
+	if e.Where == "" || isRaised(e) || lacksSetting(e) {
 		return false
 	}
 	if !strings.HasPrefix(e.Code, "23") { // the class of constraint violations

@@ -18,7 +18,8 @@ const (
 
 const (
 	cachedPlanError = `fails with "cached plan must not change result type"`
-	actionPrepared  = "Restart the application or its pool right after the migration, or make sure that it retries such calls."
+	actionPrepared  = "Restart the application or its pool right after the migration, or make sure that it retries such calls. " +
+		"PgBouncer keeps prepared statements through both, so also run RECONNECT on its console."
 )
 
 // checkPreparedStatements reports changed result types. The calls of a test cannot show their effect, because its sessions

@@ -32,17 +32,22 @@ type reach struct {
 	touched, actedOn        difference.Names
 	rewritten, slowerWrites difference.Names
 	referenced              difference.Names // by new foreign keys
+	replannable             difference.Names // other parameters than those of the known plan may now get another one
 	routines                difference.Names
+	withCode                difference.Names  // views, and tables with policies
 	relationNames           map[uint32]string // by OID
 }
 
 func newReach(r *Record) reach {
 	x := reach{Record: r, touched: r.touchedNames(), actedOn: difference.Names{}, rewritten: difference.Names{},
 		slowerWrites: difference.Names{}, referenced: difference.Names{}, routines: r.Schema.Routines(),
-		relationNames: map[uint32]string{}}
+		replannable: difference.Names{}, withCode: difference.Names{}, relationNames: map[uint32]string{}}
 	x.isGlobal = r.changesSettings()
 	for _, o := range r.Schema.Before {
 		x.relationNames[o.OID] = o.RelationName
+		if o.Kind == "view" || o.Kind == "policy" { // either can call functions
+			x.withCode[o.RelationName] = true
+		}
 	}
 	for _, s := range r.Steps {
 		maps.Copy(x.referenced, s.Facts.Referenced)
@@ -62,12 +67,51 @@ func newReach(r *Record) reach {
 		if o.Kind == "index" || o.Kind == "default" {
 			x.slowerWrites[facts.NameOf(o)] = true
 		}
+		if !slices.Contains([]string{"column", "default", "not-null constraint"}, o.Kind) {
+			x.replannable[facts.NameOf(o)] = true
+		}
 	}
 
-	for _, names := range []difference.Names{x.actedOn, x.rewritten, x.slowerWrites} {
+	for _, names := range []difference.Names{x.actedOn, x.rewritten, x.slowerWrites, x.replannable} {
 		r.Owners.WithTables(names)
 	}
 	return x
+}
+
+// Repetition is what a test must repeat of a statement after the change, so that it can be judged.
+type Repetition int
+
+// Repetitions.
+const (
+	RepeatCalls   Repetition = iota
+	RepeatPlan               // its calls can have another outcome only if it gets another plan
+	RepeatNothing            // the change cannot reach it
+)
+
+// Repetitions returns the repetition of each statement. The record needs no calls after the change, but its comparisons must
+// have Before and Uses.
+func (r *Record) Repetitions() map[int]Repetition {
+	repetitions := map[int]Repetition{}
+	x := newReach(r)
+	if x.isGlobal || slices.ContainsFunc(r.Steps, func(s Step) bool { return s.Facts.IsUnconfined }) {
+		return repetitions
+	}
+
+	for i, c := range r.Compared {
+		if c.Kind != Replayed || x.mayRunUnknownCode(c) {
+			continue
+		}
+		objects := x.objectsOf(c)
+		query := x.queryOf(c)
+		onlyReadsTables := len(query.Written) == 0 && !x.routines.HasAny(objects...) && !x.withCode.HasAny(objects...)
+		switch {
+		case !x.touched.HasAny(objects...):
+			repetitions[i] = RepeatNothing
+		case onlyReadsTables && !x.actedOn.HasAny(objects...) && !x.rewritten.HasAny(objects...) && !x.replannable.HasAny(objects...):
+			repetitions[i] = RepeatPlan
+		}
+	}
+	return repetitions
 }
 
 // changesSettings reports whether the change has effects that only the calls of the load can show.
@@ -83,9 +127,7 @@ func (r *Record) isTriggerFunction(o catalog.Object) bool {
 
 func (x reach) influenceOn(c *Comparison) influence {
 	query := x.queryOf(c)
-	hasRun := c.Kind == Replayed && c.Before.Result().Failed() < int64(len(c.Before.Calls))
-	callsUnknownCode := !query.IsParsed || !hasRun && x.routines.HasAny(slices.Collect(maps.Keys(query.Names))...)
-	if x.isGlobal || callsUnknownCode && len(x.actedOn) > 0 || c.Kind == NewVersion {
+	if x.isGlobal || x.mayRunUnknownCode(c) && len(x.actedOn) > 0 || c.Kind == NewVersion {
 		return actsOnRows
 	}
 
@@ -99,6 +141,13 @@ func (x reach) influenceOn(c *Comparison) influence {
 		return slowsDown
 	}
 	return touched
+}
+
+// mayRunUnknownCode reports whether a statement may use objects that neither its text nor its calls show.
+func (x reach) mayRunUnknownCode(c *Comparison) bool {
+	query := x.queryOf(c)
+	hasRun := c.Kind == Replayed && c.Before.Result().Failed() < int64(len(c.Before.Calls))
+	return !query.IsParsed || !hasRun && x.routines.HasAny(slices.Collect(maps.Keys(query.Names))...)
 }
 
 // ranAlike reports whether a statement had the same plan and the same errors before and after the change. One that timed
@@ -125,6 +174,9 @@ func (x reach) objectsOf(c *Comparison) []string {
 	if c.Before != nil {
 		for _, l := range c.Before.Locks {
 			names[x.relationNames[l.OID]] = true
+		}
+		for relation := range c.Before.Counters { // the locks are those of only one call
+			names[difference.LastName(relation)] = true
 		}
 	}
 

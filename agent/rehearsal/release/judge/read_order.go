@@ -61,7 +61,7 @@ func judgeReadOrder(j *judgment) (found findings) {
 
 				// A transaction can take the later table before the migration begins, or between its requests.
 				rate, calls := traffic.inversions(first, later)
-				candidate := inversion{first, later, rate * (later.At - first.At + held/calls)}
+				candidate := inversion{first: first, later: later, victims: rate * (later.At - first.At + held/calls)}
 				if candidate.victims > worst.victims && !later.givesUpWithin(deadlockTimeout-candidate.window()) {
 					worst = candidate
 				}

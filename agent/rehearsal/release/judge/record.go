@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -168,6 +169,7 @@ const (
 type Comparison struct {
 	Kind          ComparisonKind
 	Before, After *workload.Probe
+	IsUncalled    bool // After has the calls of Before; see Repetition
 	Skipped       workload.Skipped
 	Uses          []workload.Use   // before the change; empty if unknown
 	Recheck       workload.Recheck // set if no call succeeded before the change
@@ -177,8 +179,8 @@ type Comparison struct {
 
 // queryOf returns the facts about the statement of a comparison.
 func (r *Record) queryOf(c *Comparison) facts.Query {
-	if c.After != nil {
-		return r.Queries[c.After.Index]
+	if probe := cmp.Or(c.After, c.Before); probe != nil {
+		return r.Queries[probe.Index]
 	}
 	return r.Queries[c.Skipped.Index]
 }

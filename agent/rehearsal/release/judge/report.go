@@ -165,6 +165,8 @@ func (p *report) addDetails() {
 	if checks := p.completedChecks(); p.result.Verdict == rehearsal.Pass && len(checks) > 0 {
 		n = append(n, "also checked "+checks.String())
 	}
+	n.AddIf(covered.uncalled > 0, "statements that were not called after the migration, because it cannot change their outcome: %d",
+		covered.uncalled)
 	n.AddIf(p.Remembered > 0, "statements whose baseline is from an earlier test: %d", p.Remembered)
 	n = append(n, p.Durations...)
 
@@ -180,7 +182,7 @@ func (p *report) addDetails() {
 
 	n = append(n, p.remarks...)
 	if p.Kind != QueriesOnly {
-		n = append(n, p.Projection.Omissions()...)
+		n = append(n, p.Projection.Remarks()...)
 	}
 	for _, detail := range n {
 		p.lines = append(p.lines, rehearsal.NewCheck(rehearsal.PhaseDetail, "", detail))

@@ -53,6 +53,7 @@ type coverage struct {
 	lines              []rehearsal.Statement
 	byIndex            map[int]judgedStatement
 	judged, total      int
+	uncalled           int
 	share              float64 // of the primary's time that was judged; NaN if its load was not used
 	unaffectedShare    float64 // of that time, in unjudged statements that the change cannot affect
 	replanned, results int
@@ -124,6 +125,9 @@ func (j *judgment) judgeStatements() coverage {
 		s.id, s.calls = j.Projection.Identify(i)
 		sum.byIndex[i] = s
 		allTime += timeOf(i)
+		if c.IsUncalled {
+			sum.uncalled++
+		}
 		if f.verdict == rehearsal.Unknown && (j.isUnaffected(i) || j.isCoveredByOwnRows(s)) {
 			sum.unaffected = append(sum.unaffected, s)
 			unaffectedTime += timeOf(i)
@@ -165,6 +169,10 @@ func (j *judgment) lineAfter(c *Comparison, f statementVerdict, reached influenc
 	n.AddIf(c.replanned() && isDueToChange, NotePlanChanged)
 	n.AddIf(c.ResultChanged, "result changed")
 	n.AddIf(f.verdict == rehearsal.Pass && c.reshaped(), "columns changed")
+	if c.IsUncalled {
+		return j.Projection.Line(PhaseAfter, workload.Result{Index: c.After.Index, Text: c.After.Text, Plan: c.After.Plan},
+			append(n, "not called, because the migration cannot change its outcome"))
+	}
 	return j.Projection.Line(PhaseAfter, c.After.Result(), n)
 }
 

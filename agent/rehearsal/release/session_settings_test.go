@@ -1,0 +1,75 @@
+package release
+
+import (
+	"strings"
+	"testing"
+
+	"foreshadow/agent/orchestrator/host/inside"
+	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release/judge"
+	"foreshadow/sql/sqlerr"
+)
+
+const tenantSetupSQL = `SET search_path = public;
+	CREATE FUNCTION who() RETURNS uuid LANGUAGE sql AS $$SELECT nullif(current_setting('request.sub', true), '')::uuid$$;
+	CREATE TABLE notes (id serial PRIMARY KEY, body text, tenant int NOT NULL DEFAULT current_setting('app.tenant')::int,
+		author uuid NOT NULL DEFAULT who());
+	INSERT INTO notes (body, tenant, author) SELECT 'note ' || i, 7, gen_random_uuid() FROM generate_series(1, 20) i;
+	CREATE TABLE labels (name text, shard text DEFAULT 's' || current_setting('app.shard'));
+	INSERT INTO labels VALUES ('a', 's1');
+	CREATE TABLE tenant_7.labels AS SELECT 1 AS color`
+
+const postgrestInsertSQL = `WITH source AS (INSERT INTO notes (body) SELECT body.body FROM (SELECT $1 AS json_data) payload, ` +
+	`LATERAL (SELECT body FROM json_to_record(payload.json_data) AS _(body text)) body RETURNING 1) SELECT count(*) FROM source`
+
+func TestStatementsAreReplayedWithTheSettingsOfTheirSessions(t *testing.T) {
+	t.Parallel()
+	instance := newTestInstance(t)
+	instance.Run("next", "CREATE SCHEMA tenant_7 AUTHORIZATION "+inside.Approver)
+	if err := instance.Exec(t.Context(), inside.Approver, "next", tenantSetupSQL); err != nil {
+		t.Fatal(err)
+	}
+	runner := newTestRunner(t, instance)
+
+	const insertLabel = "INSERT INTO labels (name) VALUES ($1)"
+	for _, c := range []struct {
+		name, statement, settings, script, verdict, want string
+		isReplayed                                       bool
+	}{
+		{"inferred settings and a JSON row", postgrestInsertSQL, "", "ALTER TABLE notes ADD n int", rehearsal.Pass,
+			"taken from the instance's rows: app.tenant, request.sub", true},
+		{"setting that the migration introduces", postgrestInsertSQL, "",
+			"ALTER TABLE notes ADD n int DEFAULT 1; ALTER TABLE notes ALTER n SET DEFAULT current_setting('app.n')::int",
+			rehearsal.Fail, "42704", true},
+		{"setting that no column shows", insertLabel, "", "ALTER TABLE labels ADD n int", rehearsal.Unknown, "session_settings", false},
+		{"given setting", insertLabel, "app.shard = 1", "ALTER TABLE labels ADD n int", rehearsal.Pass, "", true},
+		{"given search_path", "SELECT color FROM labels", "search_path = tenant_7, public;", "ALTER TABLE tenant_7.labels DROP color",
+			rehearsal.Fail, "42703", true},
+	} {
+		report, err := Run(t.Context(), runner, Request{Instance: "next", Script: c.script, Params: map[string]string{
+			"duration": "10ms", "max_block": "1 min", "only_statements": "on", "statements": "1/s: " + c.statement,
+			"session_settings": c.settings}})
+		if err != nil {
+			t.Fatalf("%s: %v", c.name, err)
+		}
+
+		before := report.Statements[0]
+		isReplayed := before.Phase == judge.PhaseBefore && before.Errors == 0
+		if text := report.Reason + report.Details().String(); report.Verdict != c.verdict || !strings.Contains(text, c.want) {
+			t.Errorf("%s: got %s: %s, want %s with %q", c.name, report.Verdict, text, c.verdict, c.want)
+		}
+		if isReplayed != c.isReplayed {
+			t.Errorf("%s: calls before the migration = %+v, want success = %t", c.name, before, c.isReplayed)
+		}
+	}
+}
+
+func TestSessionSettingsCannotChangeTheRoleOrTheLimitsOfTheLoad(t *testing.T) {
+	t.Parallel()
+	for _, settings := range []string{"role = postgres", "statement_timeout = 0", "app.tenant", "= 1"} {
+		err := Check(Request{Script: "SELECT", Params: map[string]string{"session_settings": settings}})
+		if sqlerr.Code(err) != sqlerr.InvalidParameterValue {
+			t.Errorf("%s: error = %v, want SQLSTATE %s", settings, err, sqlerr.InvalidParameterValue)
+		}
+	}
+}

@@ -1,0 +1,66 @@
+package workload
+
+import (
+	"bytes"
+	"context"
+	_ "embed" // for go:embed
+	"fmt"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/sql/quote"
+)
+
+//go:embed sql/default_settings.sql
+var defaultSettingsSQL string
+
+const commonValueSQL = `SELECT value FROM (SELECT {column}::text AS value FROM {table} WHERE {column} IS NOT NULL LIMIT 1000) s
+	GROUP BY value ORDER BY count(*) DESC, value LIMIT 1`
+
+// settingDefault is a row of default_settings.sql. Its table and column are quoted.
+type settingDefault struct{ Setting, Table, Column, Expression string }
+
+// InferSettings returns values for the custom settings that the application's sessions must have, such as their tenant, and
+// that o.Settings lacks. pg_stat_statements does not show them. A value is taken from a column, and only if the column's
+// default returns it when the setting has it.
+func InferSettings(ctx context.Context, o Options) (map[string]string, error) {
+	conn, err := o.Session(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer closeSession(conn)
+	defaults, err := catalog.Rows[settingDefault](ctx, conn, defaultSettingsSQL)
+	if err != nil {
+		return nil, fmt.Errorf("find the defaults that read settings: %w", err)
+	}
+
+	settings := map[string]string{}
+	for _, d := range defaults {
+		if _, isKnown := settings[d.Setting]; isKnown {
+			continue
+		}
+		if value := d.tryCommonValue(ctx, conn.PgConn()); value != nil {
+			settings[d.Setting] = string(value)
+		}
+	}
+	return settings, ctx.Err()
+}
+
+// tryCommonValue returns a frequent value of the column if the default takes it from the setting, and otherwise nil.
+func (d settingDefault) tryCommonValue(ctx context.Context, conn *pgconn.PgConn) []byte {
+	query(ctx, conn, "BEGIN READ ONLY")
+	defer query(ctx, conn, "ROLLBACK")
+	query(ctx, conn, "SET LOCAL statement_timeout = '2s'")
+
+	common := query(ctx, conn, quote.Fill(commonValueSQL, quote.Fields{"table": d.Table, "column": d.Column}))
+	if len(common) == 0 {
+		return nil
+	}
+	value := common[0][0]
+	query(ctx, conn, "SELECT set_config($1, $2, true)", []byte(d.Setting), value)
+	if computed := query(ctx, conn, "SELECT ("+d.Expression+")::text"); len(computed) == 0 || !bytes.Equal(computed[0][0], value) {
+		return nil
+	}
+	return value
+}
