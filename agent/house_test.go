@@ -79,7 +79,8 @@ var systems = []system{
 	}},
 	// Rehearsals get their servers through an interface, so they do not depend on the orchestrator.
 	{"rehearsal", "contents forecast/chart forecast/risk hosts postgres", []string{
-		`agent/rehearsal agent/rehearsal/activity agent/rehearsal/dismiss
+		`agent/rehearsal/activity`,
+		`agent/rehearsal agent/rehearsal/dismiss
 			agent/rehearsal/migrations agent/rehearsal/workload`,
 		`agent/rehearsal/load agent/rehearsal/testreport`,
 		`agent/rehearsal/advise`,

@@ -122,7 +122,10 @@ func (a *Agent) openDatabases(ctx context.Context) error {
 	a.databases = database.New(database.Options{Settings: a.settings, Mirror: a.mirror, Group: a.group, Register: a.addSource,
 		Handover: a.successors.Handover, StalePins: plan.PinPrefix, Log: a.log, Found: a.notifyFindings,
 		Alert: a.sendAlert,
-		Gap:   func(g shadow.Gap) { a.notices.Send(gapNotice(g)) }}) // notices are opened later, before capture runs
+		Call: func(ctx context.Context, agent, method string, in, out any) error { // the cluster is opened later
+			return a.cluster.Call(ctx, agent, method, in, out)
+		},
+		Gap: func(g shadow.Gap) { a.notices.Send(gapNotice(g)) }}) // notices are opened later, before capture runs
 	a.closers = append(a.closers, a.databases.Close)
 	return a.databases.OpenKnown(ctx)
 }

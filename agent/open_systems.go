@@ -75,6 +75,13 @@ func (a *Agent) openCluster() (err error) {
 			if method == snapshots.CallRecord && a.group.Includes(from) {
 				return a.snapshots.ServeRecord(body)
 			}
+			if method == database.CallStandbys && a.group.Includes(from) {
+				var name string
+				if err := json.Unmarshal(body, &name); err != nil {
+					return nil, err
+				}
+				return a.databases.ReadOwnStandbys(ctx, name)
+			}
 			return a.successors.Serve(ctx, from, method, body)
 		},
 		Executor: governance.NewExecutor(governance.ExecutorOptions{Databases: a.databases, Instances: a.instances,

@@ -37,11 +37,13 @@ type Settings struct {
 
 // Source configures the connection to the primary and capture.
 type Source struct {
-	DSN             string `name:"dsn" help:"Connection string of the primary, without a password." placeholder:"DSN"`
-	PasswordFile    string `help:"File that holds the password of the primary's role; read at each connection." placeholder:"FILE"`
-	PasswordCommand string `secret:"" help:"Shell command that prints the password, such as an expiring token. It runs every five minutes." placeholder:"COMMAND"`
-	Group           string `help:"Name shared by the agents beside the servers of one highly available cluster. Only one of them captures the primary." placeholder:"NAME"`
-	Local           string `help:"Connection string of the server beside this agent, whose role, load and index usage the agent reports. Defaults to source.dsn." placeholder:"DSN"`
+	DSN             string   `name:"dsn" help:"Connection string of the primary, without a password." placeholder:"DSN"`
+	PasswordFile    string   `help:"File that holds the password of the primary's role; read at each connection." placeholder:"FILE"`
+	PasswordCommand string   `secret:"" help:"Shell command that prints the password, such as an expiring token. It runs every five minutes." placeholder:"COMMAND"`
+	Group           string   `help:"Name shared by the agents beside the servers of one highly available cluster. Only one of them captures the primary." placeholder:"NAME"`
+	Local           string   `help:"Connection string of the server beside this agent, whose role, load and index usage the agent reports. Defaults to source.dsn." placeholder:"DSN"`
+	Standbys        []string `help:"Further standbys that serve reads, for release tests and index advice. They are reached with the other parameters of source.dsn." placeholder:"HOST[:PORT]"`
+	IdleStandbys    int      `help:"Number of standbys that the agent is not told of, and that serve no reads. Reports do not warn of them." default:"0"`
 	// Use Names and All to read Databases.
 	Databases   []string `help:"Databases to capture, or all, which includes new ones. Defaults to the database in the connection string." placeholder:"NAME"`
 	Exclude     []string `help:"Schemas, tables and columns whose values are never stored, as schema.*, schema.table or schema.table.column." placeholder:"NAME"`
@@ -219,6 +221,9 @@ func (s *Settings) Check() error {
 	if conninfo.HasPassword(s.Source.Local) {
 		return errors.New("source.local holds a password: the agent uses the password for source.dsn")
 	}
+	if err := s.Source.checkStandbys(); err != nil {
+		return err
+	}
 	if _, err := forecast.ParseAcknowledgments(s.Forecast.Acknowledge); err != nil {
 		return fmt.Errorf("forecast.acknowledge: %w", err)
 	}
@@ -263,6 +268,19 @@ func (s *Settings) Check() error {
 		return fmt.Errorf("instances.nice: %d is not between 0 and 19", n)
 	}
 	return errors.Join(s.checkNumbers(), s.checkAddresses(), s.Shadow.check())
+}
+
+func (s Source) checkStandbys() error {
+	for i, address := range s.Standbys {
+		_, err := conninfo.Parse(conninfo.OtherServer(s.DSN, address).DSN)
+		if err != nil || address == "" || address[0] == ':' || strings.ContainsAny(address, " =@,") || strings.Contains(address, "://") {
+			return fmt.Errorf("source.standbys: entry %d is not of the form HOST or HOST:PORT", i+1) // it may have a password
+		}
+	}
+	if s.IdleStandbys < 0 {
+		return fmt.Errorf("source.idle-standbys: %d is negative", s.IdleStandbys)
+	}
+	return nil
 }
 
 func (s *Settings) checkNumbers() (all error) {

@@ -50,6 +50,7 @@ type Database struct {
 	Exclusions *exclusion.Tracker
 	source     *capture.Source
 	admission  *admission
+	standbys   standbys
 
 	observed    bool         // another agent captures it, so it is inactive and its shadow is empty
 	stop        func()       // stops the workers and waits; nil while stopped
@@ -178,6 +179,12 @@ func (ds *Set) openForecasts(d *Database, dsn, dir string) (err error) {
 		return err
 	}
 
+	d.standbys, err = openStandbys(ds.o.Settings.Source, d.Name, d.observed, filepath.Join(data, "standbys"),
+		sampler.Options{Interval: f.SampleInterval, Log: ds.o.Log})
+	if err != nil {
+		return err
+	}
+
 	inbox := filepath.Join(dir, inboxName)
 	if err := os.MkdirAll(inbox, 0o700); err != nil {
 		return fmt.Errorf("create the import directory: %w", err)
@@ -195,7 +202,9 @@ func (ds *Set) openForecasts(d *Database, dsn, dir string) (err error) {
 		References: d.Sampler.References, Partitions: d.Sampler.Partitions, Held: d.Sampler.Held, Inbox: inbox,
 		Usage:  d.Sampler.Usage,
 		Ranges: d.Sampler.Ranges, Sampled: d.Sampler.Sampled(), DSN: dsn, Ages: d.Shadow.ChangedAge,
-		Standbys: func() []findings.Standby { return ds.o.Group.Standbys(ds.SystemID(), d.Name) },
+		Standbys: func() []findings.Standby {
+			return d.standbys.withIndexUsage(ds.o.Group.Standbys(ds.SystemID(), d.Name), ds.SystemID())
+		},
 		Revision: d.Shadow.Revision, Excluded: d.source.ExcludedTables, Caches: &ds.Caches,
 		Found: func(list findings.List) {
 			if ds.o.Found != nil {
@@ -210,6 +219,7 @@ func (ds *Set) openForecasts(d *Database, dsn, dir string) (err error) {
 // start runs the database's workers until d.end is called.
 func (d *Database) start(ctx context.Context, parts *errgroup.Group) {
 	if d.observed {
+		parts.Go(func() error { return d.standbys.run(ctx) })
 		return
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -221,7 +231,7 @@ func (d *Database) start(ctx context.Context, parts *errgroup.Group) {
 		defer close(ended)
 		own, within := errgroup.WithContext(ctx)
 		pace.RunAll(within, own, map[string]func(context.Context) error{"ingest": d.Ingest.Run, "sampler": d.Sampler.Run,
-			"verify": d.Verifier.Run, "predict": d.Predictor.Run})
+			"verify": d.Verifier.Run, "predict": d.Predictor.Run, "standbys": d.standbys.run})
 		if d.Iceberg != nil {
 			own.Go(func() error {
 				if d.admission.waitWritable(within) {

@@ -38,6 +38,8 @@ type Options struct {
 	Register func(ctx context.Context, name string) (*Database, error)
 	// Handover returns what a planned switchover has verified about a slot.
 	Handover func(ctx context.Context, slot string) (capture.Handover, bool)
+	// Call calls another agent of the cluster. It is required with a Group.
+	Call func(ctx context.Context, agent, method string, in, out any) error
 	// Gap is called for each gap in capture.
 	Gap func(shadow.Gap)
 	// Alert may be nil.

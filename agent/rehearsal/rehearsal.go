@@ -14,6 +14,7 @@ import (
 
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/rehearsal/activity"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/forecast/risk"
@@ -64,8 +65,10 @@ type Source struct {
 	// Activity reads the primary's table counters, as catalog.ReadActivity does. It requires Usage and Baseline, and is
 	// nil if the counters are not those of production.
 	Activity func(ctx context.Context) ([]catalog.Activity, error)
-	// Baseline returns the results that Activity and Usage had at an earlier time, which is zero if there is none.
-	Baseline func() (time.Time, []catalog.Activity, []forecast.RoleUsage)
+	// Baseline returns the results that Activity and Usage had at an earlier time, if there are any.
+	Baseline func() activity.Reading
+	// Standbys reads the primary's standbys. It may be nil.
+	Standbys func(ctx context.Context) (activity.Standbys, error)
 	// Cluster reads the properties of the primary that matter for an upgrade.
 	Cluster func(ctx context.Context) (catalog.Cluster, error)
 }

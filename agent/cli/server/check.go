@@ -91,6 +91,12 @@ func (c checkCommand) Run(ctx context.Context, t terminal.Streams) error {
 		}
 	}
 
+	source := config.Source{DSN: c.Source, PasswordFile: c.PasswordFile}
+	if c.Source == "" {
+		source = settings.Source
+	}
+	checkStandbys(ctx, source, t.Out)
+
 	if unsafe == nil {
 		fmt.Fprintln(t.Out, "ok: this primary can be captured")
 	}

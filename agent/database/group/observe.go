@@ -90,6 +90,20 @@ func (m *Member) Observe(ctx context.Context, dsn string, interval time.Duration
 	}
 }
 
+// Others returns the other agents of the group that are reporting. m may be nil.
+func (m *Member) Others() (agents []string) {
+	if m == nil || m.o.Settings.Source.Group == "" {
+		return nil
+	}
+	for _, p := range m.o.Peers() {
+		if p.Reporting && p.Claim.Group == m.o.Settings.Source.Group {
+			agents = append(agents, p.ID)
+		}
+	}
+	slices.Sort(agents)
+	return agents
+}
+
 // Standbys returns what the agents know about the standbys of a primary, for the findings of one database. An agent of
 // the group that does not report, or cannot read its server, counts as an unknown standby. m may be nil.
 func (m *Member) Standbys(system, database string) (all []findings.Standby) {
@@ -110,8 +124,8 @@ func (m *Member) Standbys(system, database string) (all []findings.Standby) {
 			all = append(all, findings.Standby{Agent: p.ID})
 		case !slices.ContainsFunc(seen, s.Started.Equal):
 			seen = append(seen, s.Started)
-			all = append(all, findings.Standby{Agent: p.ID, Since: s.Indexes[database].Since, Used: s.Indexes[database].Used,
-				Connections: s.Connections, Transactions: s.Transactions})
+			all = append(all, findings.Standby{Agent: p.ID, Started: s.Started, Since: s.Indexes[database].Since,
+				Used: s.Indexes[database].Used, Connections: s.Connections, Transactions: s.Transactions})
 		}
 	}
 	return all

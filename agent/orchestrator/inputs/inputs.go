@@ -23,6 +23,7 @@ import (
 	"foreshadow/agent/predict"
 	"foreshadow/agent/predict/findings"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/activity"
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/ingest"
@@ -106,10 +107,11 @@ func (p *Provider) Rehearsal(name string) (rehearsal.Source, error) {
 		SystemID: p.o.Databases.SystemID(), Growth: d.Predictor.LoadGrowth, SchemaChanges: d.Shadow.ShapeChanges, Readings: d.Shadow.Readings,
 		Written: d.Shadow.Transactions, Past: shadowHistory{d.Shadow}, Raised: state.Identity.Shift, Usage: d.Sampler.Usage,
 		Lineages: d.Shadow.Lineages(),
-		Baseline: d.Sampler.Baseline,
+		Baseline: func() activity.Reading { return activity.Reading(d.Sampler.Baseline()) },
 		Cluster:  func(ctx context.Context) (catalog.Cluster, error) { return p.readCluster(ctx, name) }}
 	if !p.o.IsRestored {
 		source.Activity = func(ctx context.Context) ([]catalog.Activity, error) { return p.readActivity(ctx, name) }
+		source.Standbys = func(ctx context.Context) (activity.Standbys, error) { return p.readStandbys(ctx, name) }
 	}
 	return source, err
 }
@@ -123,6 +125,16 @@ func (p *Provider) readActivity(ctx context.Context, name string) ([]catalog.Act
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 	return catalog.ReadActivity(ctx, conn)
+}
+
+func (p *Provider) readStandbys(ctx context.Context, name string) (activity.Standbys, error) {
+	read, err := p.o.Databases.ReadStandbys(ctx, name)
+	standbys := activity.Standbys{Unread: read.Unread}
+	for _, s := range read.Known {
+		standbys.Known = append(standbys.Known,
+			activity.Standby{Name: s.Name, Problem: s.Problem, Now: activity.Reading(s.Now), Earlier: activity.Reading(s.Earlier)})
+	}
+	return standbys, err
 }
 
 func (p *Provider) readCluster(ctx context.Context, name string) (catalog.Cluster, error) {

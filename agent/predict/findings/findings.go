@@ -158,7 +158,8 @@ type Input struct {
 
 // Standby is the load of a standby and its index usage in one database.
 type Standby struct {
-	Agent        string
+	Agent        string    // or the standby's address, if no agent observes it
+	Started      time.Time // identifies the server; zero if it is unknown
 	Since        time.Time // start of the statistics; zero if they are unknown
 	Used         []uint32  // the indexes that were scanned
 	Connections  int

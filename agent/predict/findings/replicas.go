@@ -2,10 +2,31 @@ package findings
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 )
+
+const auroraReadersSQL = "SELECT count(*) FROM aurora_replica_status() WHERE session_id <> 'MASTER_SESSION_ID'"
+
+// CountReplicas returns the number of physical replicas that a primary has, connected or not.
+func CountReplicas(ctx context.Context, dsn string) (int, error) {
+	db, err := Connect(ctx, dsn)
+	if err != nil {
+		return 0, err
+	}
+	defer db.Close()
+
+	var replicas, readers int
+	var isAurora bool
+	err = errors.Join(db.QueryRow(ctx, script("replica_count")).Scan(&replicas),
+		db.QueryRow(ctx, "SELECT to_regproc('aurora_replica_status') IS NOT NULL").Scan(&isAurora))
+	if isAurora {
+		err = errors.Join(err, db.QueryRow(ctx, auroraReadersSQL).Scan(&readers))
+	}
+	return replicas + readers, err
+}
 
 // replicaUsage is what is known about the use of indexes on replicas.
 type replicaUsage struct {
@@ -22,8 +43,7 @@ func readReplicaUsage(ctx context.Context, f *finder) replicaUsage {
 	u.counted = f.list.Record("the number of replicas", f.db.QueryRow(ctx, script("replica_count")).Scan(&u.Known))
 	if f.server.Aurora {
 		var readers int
-		const sql = "SELECT count(*) FROM aurora_replica_status() WHERE session_id <> 'MASTER_SESSION_ID'"
-		u.counted = f.list.Record("the number of readers", f.db.QueryRow(ctx, sql).Scan(&readers)) && u.counted
+		u.counted = f.list.Record("the number of readers", f.db.QueryRow(ctx, auroraReadersSQL).Scan(&readers)) && u.counted
 		u.Known += readers
 	}
 	u.Known = max(u.Known, len(f.Standbys))

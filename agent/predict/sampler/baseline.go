@@ -12,12 +12,12 @@ import (
 // baselineInterval keeps the older baseline at least a day old, although a reading can be a tenth of its interval early.
 const baselineInterval = 27 * time.Hour
 
-// baseline holds the counters of the tables and those of the statements at one moment. Each kind is reset on its own, so
+// Snapshot holds the counters of the tables and those of the statements at one moment. Each kind is reset on its own, so
 // only their growth since a common moment can be compared.
-type baseline struct {
-	at     time.Time
-	tables []catalog.Activity
-	usage  []forecast.RoleUsage
+type Snapshot struct {
+	At        time.Time // zero if there is no reading
+	Relations []catalog.Activity
+	Usage     []forecast.RoleUsage
 }
 
 // readBaseline must directly follow the reading of the statements.
@@ -29,18 +29,27 @@ func (s *Sampler) readBaseline(ctx context.Context, b *batch) error {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := baseline{b.at, tables, s.usage}
-	if s.baselines[1].at.IsZero() {
+	now := Snapshot{b.at, tables, s.usage}
+	if s.baselines[1].At.IsZero() {
 		s.baselines[1] = now
 	}
-	s.baselines = [2]baseline{s.baselines[1], now}
+	s.baselines = [2]Snapshot{s.baselines[1], now}
 	return nil
 }
 
-// Baseline returns the counters of one to two days ago, or else those of the first reading. at is zero without any.
-func (s *Sampler) Baseline() (at time.Time, tables []catalog.Activity, usage []forecast.RoleUsage) {
+// Baseline returns the counters of one to two days ago, or else those of the first reading.
+func (s *Sampler) Baseline() Snapshot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	older := s.baselines[0]
-	return older.at, older.tables, older.usage
+	return s.baselines[0]
+}
+
+// forgetBaselines makes the next round take a new baseline.
+func (s *Sampler) forgetBaselines() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.baselines = [2]Snapshot{}
+	for _, c := range s.collectors {
+		c.due = time.Time{}
+	}
 }

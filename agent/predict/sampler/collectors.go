@@ -14,14 +14,15 @@ type reading func(ctx context.Context, b *batch) error
 
 // collector is one kind of reading with its own interval.
 type collector struct {
-	name    string // a noun phrase
-	every   time.Duration
-	local   bool // needs no connection
-	limits  bool // limits depend on it, so Once takes it
-	read    reading
-	due     time.Time
-	fails   int
-	delayed bool // it failed or was slow, so it must not run before it is due
+	name      string // a noun phrase
+	every     time.Duration
+	local     bool // needs no connection
+	limits    bool // limits depend on it, so Once takes it
+	ofStandby bool // a Standby takes it too
+	read      reading
+	due       time.Time
+	fails     int
+	delayed   bool // it failed or was slow, so it must not run before it is due
 }
 
 // newCollectors lists the readings. Whatever a server can withhold separately has a separate reading.
@@ -45,8 +46,8 @@ func (s *Sampler) newCollectors() []*collector {
 		{name: "tablespaces", every: seldom, read: s.readDisks},
 		{name: "the activity of other roles", every: seldom, read: s.checkMonitor},
 		{name: "sessions", every: often, read: s.readActivity},
-		{name: "statements", every: often, read: s.readStatements},
-		{name: "the counters of tables", every: max(baselineInterval, often), read: s.readBaseline},
+		{name: "statements", every: often, ofStandby: true, read: s.readStatements},
+		{name: "the counters of tables", every: max(baselineInterval, often), ofStandby: true, read: s.readBaseline},
 		{name: "locks", every: often, read: s.readLocks},
 		{name: "exact table sizes", every: seldom, limits: true, read: s.readSizes},
 		{name: "row statistics", every: seldom, limits: true, read: s.readRowStatistics},

@@ -44,11 +44,11 @@ func (s *Sampler) connect(ctx context.Context) bool {
 		s.connectErr++
 		s.connectAt = now.Add(retryPause(s.connectErr, time.Minute))
 		if ctx.Err() == nil {
-			s.recordOutcome(allReadings, errors.Join(errNoSession, err), s.connectAt)
+			s.recordOutcome(s.subject, errors.Join(errNoSession, err), s.connectAt)
 		}
 		return false
 	}
-	s.recordOutcome(allReadings, nil, now)
+	s.recordOutcome(s.subject, nil, now)
 	s.connectErr = 0
 	return true
 }

@@ -67,6 +67,7 @@ const (
 // Sampler takes a round of readings at each interval.
 type Sampler struct {
 	o           Options
+	subject     string // names all readings in the log
 	conn        *pgx.Conn
 	db          querier // conn, or the connection that Once was given
 	objects     int     // limit on tables, and on keys
@@ -94,7 +95,7 @@ type Sampler struct {
 	references  []forecast.Reference
 	partitions  []forecast.Reference
 	usage       []forecast.RoleUsage
-	baselines   [2]baseline // the older one first
+	baselines   [2]Snapshot // the older one first
 	ranges      []forecast.PartitionRange
 	sampled     chan struct{} // closed after the first round of readings
 	markSampled func()        // closes sampled once, because Run may be called again
@@ -133,7 +134,7 @@ func newSampler(o Options) *Sampler {
 	}
 
 	s := &Sampler{
-		o: o, locks: locks{seen: map[string]bool{}}, found: map[string]lookUp{},
+		o: o, subject: allReadings, locks: locks{seen: map[string]bool{}}, found: map[string]lookUp{},
 		host:       &host{proc: "/proc", disk: cmp.Or(o.DiskPath, "/")},
 		statements: &statements{top: topSeries, texts: map[int64]string{}, score: map[int64]score{}},
 		activity:   &activity{top: topSeries, users: map[string]float64{}, applications: map[string]float64{}},
@@ -166,9 +167,7 @@ func (s *Sampler) Run(ctx context.Context) error {
 		for _, done := range waiting {
 			close(done)
 		}
-		if h := &s.statements.history; h.ReadAt.Sub(h.savedAt) > saveInterval {
-			s.saveCalls()
-		}
+		s.saveCallsIfDue()
 		waiting = s.awaitRound(ctx, next, earliest)
 	}
 	return nil
@@ -184,13 +183,18 @@ func (s *Sampler) awaitRound(ctx context.Context, next <-chan time.Time, earlies
 			return waiting
 		case done := <-s.requests:
 			waiting, next = append(waiting, done), time.After(time.Until(earliest))
-			s.statements.requested = true
-			for _, c := range s.collectors {
-				isNeeded := c.name == "statements" && c.fails == 0 // a test must not miss a new statement
-				if isNeeded || !c.delayed && c.every <= perRound*s.o.Interval {
-					c.due = time.Time{}
-				}
-			}
+			s.requestRound()
+		}
+	}
+}
+
+// requestRound makes the frequent readings due, and the next one of statements complete.
+func (s *Sampler) requestRound() {
+	s.statements.requested = true
+	for _, c := range s.collectors {
+		isNeeded := c.name == "statements" && c.fails == 0 // a test must not miss a new statement
+		if isNeeded || !c.delayed && c.every <= perRound*s.o.Interval {
+			c.due = time.Time{}
 		}
 	}
 }

@@ -14,6 +14,12 @@ func (s *Sampler) Usage() []forecast.RoleUsage {
 	return s.usage
 }
 
+func (s *Sampler) saveCallsIfDue() {
+	if h := &s.statements.history; h.ReadAt.Sub(h.savedAt) > saveInterval {
+		s.saveCalls()
+	}
+}
+
 func (s *Sampler) saveCalls() {
 	if err := s.statements.history.save(); err != nil {
 		s.o.Log.Warn("could not store the history of statements", "error", err)

@@ -25,6 +25,7 @@ type Record struct {
 	IsDeclared   bool // the user has stated that the test's statements are all that count
 	Now, Earlier Reading
 	Logged       []forecast.Transactions // by the change log, since Earlier
+	Standbys     Standbys
 }
 
 // Use is a set of ways to use a table.
@@ -70,6 +71,9 @@ type Account struct {
 	earlier       map[uint32]catalog.Counters
 	total, recent ledger
 	isInUse       bool // some table shows more than maintenance
+
+	standby  string // the name of the server, unless it is the primary
+	standbys []*Account
 }
 
 // NewAccount adds up the work of all statements. replays has those that the test has called, by fingerprint.
@@ -90,6 +94,7 @@ func NewAccount(r Record, replays map[string]Replay) *Account {
 	}
 
 	a.isInUse = slices.ContainsFunc(r.Now.Relations, a.showsUse)
+	a.standbys = standbyAccounts(r.Standbys, replays)
 	a.total, a.recent = addUpStatements(r, a.relations, replays)
 	return a
 }
@@ -118,6 +123,14 @@ func (a *Account) Pages(relation string) (pages float64, ok bool) {
 // On returns the evidence on some uses of a table or an index. Of several relations, only the sum is compared.
 // Without any, it returns the evidence on an object that no counter shows, such as a function that reads no table.
 func (a *Account) On(use Use, relations ...string) Evidence {
+	e := a.onOwnServer(use, relations...)
+	if !e.IsComplete || use&Scans == 0 {
+		return e
+	}
+	return a.withStandbys(e, relations)
+}
+
+func (a *Account) onOwnServer(use Use, relations ...string) Evidence {
 	switch {
 	case a.IsDeclared:
 		return Evidence{true, "only_statements declares that no other statement counts"}
@@ -157,7 +170,7 @@ func (a *Account) onAllTables(use Use) Evidence {
 		if table.IsIndex || table.Root != 0 {
 			continue
 		}
-		if e := a.On(use, table.Relation); !e.IsComplete {
+		if e := a.onOwnServer(use, table.Relation); !e.IsComplete {
 			return e
 		}
 	}
@@ -176,6 +189,9 @@ type balance struct {
 // sum returns the balance since the earlier counters. ok is false if these have been reset.
 func (a *Account) sum(l ledger, relations []string, earlier map[uint32]catalog.Counters) (b balance, ok bool) {
 	b.name = relations[0]
+	if a.standby != "" {
+		b.name += " on standby " + a.standby
+	}
 	ok = true
 	for _, name := range relations {
 		relation := a.relations[name] // the primary lacks a table that was created on the instance, so nothing uses it

@@ -96,7 +96,7 @@ func (a Advisor) Advise(ctx context.Context, instance string, params map[string]
 		return nil
 	}}}
 
-	for _, name := range []string{"hour", "load", "quantile", "roles", "statements", "only_statements"} {
+	for _, name := range []string{"hour", "load", "quantile", "roles", "session_settings", "statements", "only_statements"} {
 		list = append(list, parameter.Definition[run]{Name: name, Read: func(*run, string) error { return nil }})
 	}
 	if err := list.Read(r, "advice", params); err != nil {
@@ -146,7 +146,7 @@ func (r *run) run(ctx context.Context, instance string, params map[string]string
 	if r.doubts, err = findDoubts(ctx, r.Lease, replay); err != nil {
 		return err
 	}
-	if r.session, err = replay.Connect(ctx); err != nil {
+	if r.session, err = replay.Session(ctx); err != nil {
 		return err
 	}
 	defer r.session.Close(context.WithoutCancel(ctx))

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -77,8 +78,11 @@ func (p *Projection) Line(phase string, s workload.Result, n rehearsal.Notes) re
 	b, calls := p.baseline(s.Index), s.Calls-s.Failed()
 	if b != nil && calls > 0 {
 		matched, _ := b.Compare(s.Rows, calls)
-		n.AddIf(!matched, "%s rows per call, %s on the primary", formatRows(float64(s.Rows)/float64(calls)),
-			formatRows(b.RowsPerCall))
+		n.AddIf(!matched, "%s rows per call, %s %s", formatRows(float64(s.Rows)/float64(calls)),
+			formatRows(b.RowsPerCall), cmp.Or(p.OnlyOnStandbys(s.Index), "on the primary"))
+	}
+	if servers := p.standbyUse(s.Index).String(); servers != "" {
+		n = append(n, "runs "+servers)
 	}
 	return rehearsal.Statement{Phase: phase, Text: s.Text, Calls: s.Calls, Errors: s.Failed(), Rows: s.Rows,
 		P50: rehearsal.Milliseconds(s.P50),

@@ -6,6 +6,7 @@ import (
 
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/activity"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
@@ -82,12 +83,12 @@ func TestRolesRestrictTheLoadToTheirShare(t *testing.T) {
 			{Role: "bi", Fingerprint: "1", Calls: 1, Ms: 9, Rows: 98}, {Role: "bi", Fingerprint: "2", Calls: 5, Ms: 5},
 			{Role: "shop", Fingerprint: "3", Calls: 1}, {Role: "bi", Fingerprint: "4", Calls: 1}}
 	}}
-	if err := restrict(load, s, []string{"shop", "nobody"}); sqlerr.Code(err) != sqlerr.InvalidParameterValue {
+	if err := restrict(load, s, activity.Standbys{}, []string{"shop", "nobody"}); sqlerr.Code(err) != sqlerr.InvalidParameterValue {
 		t.Errorf("an unknown role: %v, want SQLSTATE %q", err, sqlerr.InvalidParameterValue)
 	}
 	o, err := ReadOptions(map[string]string{"roles": " shop "})
 	if err == nil {
-		err = restrict(load, s, o.Roles)
+		err = restrict(load, s, activity.Standbys{}, o.Roles)
 	}
 	if q := load[0]; err != nil || q.CallsPerSec.P50 != 7.5 || q.MsPerSec.P50 != 1 || q.RowsPerCall != 2 ||
 		load[1].CallsPerSec.P50 != 0 || load[2].CallsPerSec.P50 != 5 {

@@ -208,8 +208,8 @@ func (t *Trial) dates(ctx context.Context, headroom float64) error {
 	return nil
 }
 
-// Workload returns the load that RUN LOAD would run on an instance with the given parameters, and a function that
-// compares a replay of it with the primary.
+// Workload returns the load of all servers for the parameters of RUN LOAD, and a function that compares a replay of it with
+// the primary. The servers share their indexes, so advice must weigh the queries of each.
 func Workload(ctx context.Context, r *rehearsal.Runner, lease *host.Lease, params map[string]string) (workload.Options,
 	func(...*workload.Report) *rehearsal.Fidelity, error) {
 	t := &Trial{Runner: r, Lease: lease}
@@ -218,10 +218,16 @@ func Workload(ctx context.Context, r *rehearsal.Runner, lease *host.Lease, param
 		t.Source, err = r.Source(lease.Source)
 	}
 	if err == nil {
+		t.Options.WithStandbys = true
 		t.Projection, err = Project(ctx, r, t.Source, lease.Horizon, t.Options, false)
 	}
 	if err != nil {
 		return workload.Options{}, nil, err
+	}
+
+	t.Projection.AddStandbys()
+	for i := range t.Projection.Statements {
+		t.Projection.Statements[i].Rate = t.Projection.TotalRate(i)
 	}
 	o, err := t.Workload(ctx)
 	return o, t.Projection.Fidelity, err

@@ -27,6 +27,7 @@ type Options struct {
 	connections int
 
 	CalledWithin   time.Duration // statements that were last called earlier are left out; 0 means none is
+	WithStandbys   bool          // the standbys are read, for AddStandbys
 	CatalogChanges bool          // the test changes the system catalogs, so frequent queries on them are load
 }
 

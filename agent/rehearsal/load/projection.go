@@ -9,6 +9,7 @@ import (
 
 	"foreshadow/agent/orchestrator/builder/masking"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/activity"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
@@ -34,6 +35,9 @@ type Projection struct {
 	// InferredSettings is nil until a trial has read them from the unchanged instance. Its values are those of rows.
 	InferredSettings map[string]string
 
+	Standbys activity.Standbys
+	standbys []standbySelection
+
 	selected selection
 	origins  map[int]*origin // by index in Statements
 }
@@ -41,14 +45,13 @@ type Projection struct {
 // Project returns the forecast load and the user's statements. If optional is set, a missing forecast is not an error.
 func Project(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, horizon time.Time, o Options,
 	optional bool) (*Projection, error) {
-	selected, err := readSelection(ctx, r, s, o)
-	if err != nil {
+	load := &Projection{high: 1, origins: map[int]*origin{}}
+	if err := load.readSelections(ctx, r, s, o); err != nil {
 		return nil, err
 	}
 
-	load := &Projection{high: 1, selected: selected, origins: map[int]*origin{}}
 	if o.Projected && (s.Predictor != nil || !optional) {
-		p, err := projectHour(ctx, r, s, horizon, o, selected)
+		p, err := projectHour(ctx, r, s, horizon, o, *load)
 		if err == nil {
 			load = p
 		} else if !optional || sqlerr.Code(err) != sqlerr.ObjectNotInState {
@@ -60,9 +63,10 @@ func Project(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, horiz
 }
 
 // projectHour returns the forecast load of the requested hour, or else of the busiest hour of the day before the horizon.
-// If the horizon has passed, it uses the next 24 hours.
+// If the horizon has passed, it uses the next 24 hours. read has the selections.
 func projectHour(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, horizon time.Time,
-	o Options, selected selection) (*Projection, error) {
+	o Options, read Projection) (*Projection, error) {
+	selected := read.selected
 	now := r.Now()
 	switch {
 	case !o.hour.IsZero():
@@ -81,13 +85,14 @@ func projectHour(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, h
 		return !o.hour.IsZero() && !q.At.Equal(o.hour)
 	})
 	if len(o.Roles) > 0 {
-		if err := restrict(load, s, o.Roles); err != nil {
+		if err := restrict(load, s, read.Standbys, o.Roles); err != nil {
 			return nil, err
 		}
 	}
 
 	// AddRare must know which omitted statements have a series, because their time is not part of the others' time.
-	p := &Projection{forecast: map[string]bool{}, selected: selected, origins: map[int]*origin{}}
+	p := &Projection{forecast: map[string]bool{}, selected: selected, origins: map[int]*origin{}, Standbys: read.Standbys,
+		standbys: read.standbys}
 	load = slices.DeleteFunc(load, func(q forecast.QueryLoad) bool {
 		isOmitted := selected.originOf(q, o).class != current
 		p.forecast[q.Fingerprint] = isOmitted
@@ -136,7 +141,7 @@ func (p *Projection) add(from *origin, s workload.Statement) {
 }
 
 // restrict scales the load of each statement to the given roles' share in pg_stat_statements.
-func restrict(load []forecast.QueryLoad, s rehearsal.Source, roles []string) error {
+func restrict(load []forecast.QueryLoad, s rehearsal.Source, standbys activity.Standbys, roles []string) error {
 	var usage []forecast.RoleUsage
 	if s.Usage != nil {
 		usage = s.Usage()
@@ -160,6 +165,9 @@ func restrict(load []forecast.QueryLoad, s rehearsal.Source, roles []string) err
 		}
 	}
 
+	for _, standby := range standbys.Known { // a role may use only these
+		usage = slices.Concat(usage, standby.Now.Usage)
+	}
 	for _, role := range roles {
 		if !slices.ContainsFunc(usage, func(u forecast.RoleUsage) bool { return u.Role == role }) {
 			return sqlerr.New(sqlerr.InvalidParameterValue, "no statements of role %q are known", role).

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/dismiss"
 	"foreshadow/agent/rehearsal/workload"
@@ -19,28 +21,46 @@ import (
 // origin is a statement of the primary, summed over the roles for which it is load.
 type origin struct {
 	candidate
-	roles []string // the most frequent caller first
+	roles    []string // the most frequent caller first
+	standbys standbyUse
 }
 
 // selection holds the statements of the selected roles by fingerprint, including those that are not load.
 type selection map[string]*origin
 
-// readSelection classifies the statements that the primary has executed until now.
-func readSelection(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, o Options) (_ selection, err error) {
+// readSelections classifies the statements that the servers have executed until now.
+func (p *Projection) readSelections(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, o Options) (err error) {
+	p.selected = selection{}
 	if !o.Projected || s.Usage == nil {
-		return selection{}, nil
+		return nil
+	}
+
+	var reading errgroup.Group
+	if o.WithStandbys && s.Standbys != nil {
+		reading.Go(func() (err error) {
+			p.Standbys, err = s.Standbys(ctx)
+			return err
+		})
 	}
 	if s.Sample != nil {
 		s.Sample(ctx)
+	}
+	if err := reading.Wait(); err != nil {
+		return fmt.Errorf("read the standbys: %w", err)
 	}
 
 	var changes []forecast.SchemaEvent
 	if s.SchemaChanges != nil {
 		if _, changes, err = s.SchemaChanges(ctx); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return newSelection(classify(s.Usage(), changes, r.Now()), o, r.Now()), nil
+	now := r.Now()
+	p.selected = newSelection(classify(s.Usage(), changes, now), o, now)
+	for _, standby := range p.Standbys.Known {
+		p.standbys = append(p.standbys, standbySelection{standby, newSelection(classify(standby.Now.Usage, changes, now), o, now)})
+	}
+	return nil
 }
 
 // newSelection applies the user's options. A statement is load if it is load for any selected role.
@@ -63,7 +83,7 @@ func newSelection(all []*candidate, o Options, now time.Time) selection {
 		}
 
 		if sum := selected[c.Fingerprint]; sum == nil || !sum.isLoad() {
-			selected[c.Fingerprint] = &origin{*c, []string{c.Role}}
+			selected[c.Fingerprint] = &origin{candidate: *c, roles: []string{c.Role}}
 		} else if c.isLoad() {
 			sum.add(c)
 		}
@@ -128,7 +148,8 @@ func (p *Projection) Identify(index int) (id, remark string) {
 	if o.Calls == 0 {
 		calls = "calls: unknown"
 	}
-	return o.id(), fmt.Sprintf(" (statement %s, %s)", o.id(), calls)
+	identity := strings.TrimSpace(o.id() + " " + o.standbys.String())
+	return o.id(), fmt.Sprintf(" (statement %s, %s)", identity, calls)
 }
 
 // WasCalledSince reports whether the agent has seen a call of a statement on the primary since a time.

@@ -21,13 +21,13 @@ func (t *measurement) readCounters(ctx context.Context) []catalog.Activity {
 
 // readActivity must follow the selection of the load.
 func (t *measurement) readActivity(ctx context.Context, counters []catalog.Activity) activity.Record {
-	record := activity.Record{IsDeclared: !t.options.load.Projected}
+	record := activity.Record{IsDeclared: !t.options.load.Projected, Standbys: t.Projection.Standbys}
 	if counters == nil {
 		return record
 	}
 
 	record.Now = activity.Reading{At: t.runner.Now(), Relations: counters, Usage: t.source.Usage()}
-	record.Earlier.At, record.Earlier.Relations, record.Earlier.Usage = t.source.Baseline()
+	record.Earlier = t.source.Baseline()
 	if t.source.Written != nil && !record.Earlier.At.IsZero() {
 		record.Logged, _ = t.source.Written(ctx, record.Earlier.At) // without the change log, the counters alone decide
 	}

@@ -12,6 +12,7 @@ import (
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/activity"
 	"foreshadow/forecast"
 )
 
@@ -100,9 +101,7 @@ func observePrimary(t *testing.T, setup, known, hidden string) rehearsal.Source 
 		t.Fatal(err)
 	}
 	return rehearsal.Source{SystemID: "1", Usage: func() []forecast.RoleUsage { return usage }, Activity: readCounters,
-		Baseline: func() (time.Time, []catalog.Activity, []forecast.RoleUsage) {
-			return time.Now().Add(-time.Hour), earlier, nil
-		}}
+		Baseline: func() activity.Reading { return activity.Reading{At: time.Now().Add(-time.Hour), Relations: earlier} }}
 }
 
 func TestCountersRevealUnknownStatements(t *testing.T) {
@@ -143,5 +142,5 @@ func sourceOf(usage func() []forecast.RoleUsage) rehearsal.Source {
 	busy := []catalog.Activity{{OID: 1, Relation: "public.busy", Counters: catalog.Counters{Scans: 1000}}}
 	return rehearsal.Source{SystemID: "1", Usage: usage,
 		Activity: func(context.Context) ([]catalog.Activity, error) { return busy, nil },
-		Baseline: func() (at time.Time, _ []catalog.Activity, _ []forecast.RoleUsage) { return at, nil, nil }}
+		Baseline: func() activity.Reading { return activity.Reading{} }}
 }

@@ -20,6 +20,10 @@ func (t *measurement) readPrivileges(ctx context.Context, conn *pgx.Conn) (map[j
 		}
 	}
 
+	for _, s := range t.Projection.Statements { // these include the roles of standbys
+		roles = append(roles, s.Roles...)
+	}
+
 	rows, err := catalog.Rows[struct {
 		judge.Privilege
 		Held bool

@@ -14,7 +14,7 @@ import (
 	"foreshadow/sql/statement"
 )
 
-// selectLoad sets the forecast load, and adds the other statements that the primary knows.
+// selectLoad sets the forecast load, and adds the other statements that the primary and its standbys know.
 func (t *measurement) selectLoad(ctx context.Context, instance host.Details) (err error) {
 	if t.source, err = t.runner.Source(instance.Source); err != nil {
 		return err
@@ -23,12 +23,14 @@ func (t *measurement) selectLoad(ctx context.Context, instance host.Details) (er
 	o := t.options.load
 	o.CalledWithin = t.options.calledWithin
 	o.CatalogChanges = t.Kind == judge.Upgrade
-	counters := t.readCounters(ctx) // before the statements, which must cover all calls that the counters show
+	o.WithStandbys = t.Kind != judge.Settings // each server has its own settings
+	counters := t.readCounters(ctx)           // before the statements, which must cover all calls that the counters show
 	if t.Projection, err = load.Project(ctx, t.runner, t.source, instance.Horizon, o, true); err != nil {
 		return err
 	}
 	t.Dismissed = o.Dismissed()
 	t.Projection.AddRare()
+	t.Projection.AddStandbys()
 	t.Activity = t.readActivity(ctx, counters)
 	for _, s := range t.Projection.Statements {
 		t.Queries = append(t.Queries, facts.ParseQuery(s.Text))

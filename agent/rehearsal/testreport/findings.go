@@ -11,6 +11,9 @@ import (
 // listedCauses is the number of causes that a note names. The agent lists the others among the remarks.
 const listedCauses = 3
 
+// standbysLabel is the label of the note that comes first, because it questions the pass as a whole.
+const standbysLabel = "Standbys"
+
 // note is a line below the verdict, with the findings of one kind that do not prevent a pass.
 type note struct{ Label, Text string }
 
@@ -63,7 +66,11 @@ func (r *Report) Notes() (notes []note) {
 			causes[f.Summary] = append(causes[f.Summary], cause)
 		}
 	}
-	for _, summary := range slices.Sorted(maps.Keys(causes)) {
+	summaries := slices.Sorted(maps.Keys(causes))
+	if i := slices.Index(summaries, standbysLabel); i > 0 {
+		summaries = slices.Insert(slices.Delete(summaries, i, i+1), 0, standbysLabel)
+	}
+	for _, summary := range summaries {
 		listed := causes[summary]
 		if more := len(listed) - listedCauses; more > 0 {
 			listed = append(listed[:listedCauses], fmt.Sprint(more, " more, which are listed below"))

@@ -151,11 +151,14 @@ func (j *judgment) blockedBy(h LockHold) string {
 }
 
 // blockedStatements describes the calls of known statements that a lock blocks, or returns "".
-func (j *judgment) blockedStatements(h LockHold) string {
-	for i, p := range j.Before {
-		for _, l := range p.Locks {
+// A standby replays exclusive locks, so they block its readers too.
+func (j *judgment) blockedStatements(h LockHold) (onStandby string) {
+	for _, i := range slices.Sorted(maps.Keys(j.Before)) {
+		for _, l := range j.Before[i].Locks {
 			switch mode := risk.ParseLock(l.Mode); {
 			case l.OID != h.OID:
+			case h.Mode.BlocksReads() && j.Projection.OnlyOnStandbys(i) != "":
+				onStandby = "reads " + j.Projection.OnlyOnStandbys(i)
 			case h.Mode.BlocksReads():
 				return "reads and writes"
 			case h.Mode.BlocksWrites() && mode >= risk.RowExclusive, h.Mode == risk.Exclusive && mode == risk.RowShare:
@@ -166,7 +169,7 @@ func (j *judgment) blockedStatements(h LockHold) string {
 			}
 		}
 	}
-	return ""
+	return onStandby
 }
 
 // harmOfLock returns the uses that a lock blocks on a relation that existed before the migration.

@@ -52,6 +52,7 @@ var checks = []check{
 	{"new-demand", "new demand", appliedMigration, checkDemands},
 	{"row-security", "row security", appliedMigration, checkRowSecurity},
 	{"slow-trigger", "trigger", appliedMigration, checkSlowTriggers},
+	{"unread-standby", "", appliedMigration, checkStandbys},
 	{"new-statement", "", everyTest, checkNewStatements},
 }
 

@@ -8,10 +8,11 @@ import (
 
 // Findings that do not prevent a pass have these summaries. The reason of a pass lists their causes in this order.
 const (
-	changedRows = "Changed"
-	evidence    = "Evidence"
-	notChecked  = "Not checked"
-	warning     = "Warning"
+	unreadStandby = "Standbys"
+	changedRows   = "Changed"
+	evidence      = "Evidence"
+	notChecked    = "Not checked"
+	warning       = "Warning"
 )
 
 // finding is a result of a check. One without a verdict is a remark, which appears only among a report's details.

@@ -37,7 +37,7 @@ func checkGaps(j *judgment) (found findings) {
 			}
 
 			cause := name + " does not exist between two transactions of the migration"
-			if j.Projection.Statements[i].Rate > 0 {
+			if j.Projection.TotalRate(i) > 0 {
 				found.add(objection(rehearsal.Fail, "the application fails while the migration runs", cause,
 					actionGap))
 				return found

@@ -15,7 +15,7 @@ import (
 func checkIndexGaps(j *judgment) (found findings) {
 	for _, i := range slices.Sorted(maps.Keys(j.Compared)) {
 		c := j.Compared[i]
-		if c.Kind != Replayed || j.Projection.Statements[i].Rate == 0 {
+		if c.Kind != Replayed || j.Projection.TotalRate(i) == 0 {
 			continue
 		}
 

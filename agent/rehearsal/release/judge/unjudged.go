@@ -86,6 +86,7 @@ func (j *judgment) doubtChangedTables() (cause, action string) {
 	touched := j.touchedNames()
 	for _, i := range slices.Sorted(maps.Keys(j.covered.byIndex)) {
 		s := j.covered.byIndex[i]
+		s.time += j.Projection.StandbyShare(i) * total // each standby counts as much as the primary
 		if s.verdict == rehearsal.Unknown && !touched.HasAny(s.query.Tables...) && s.time < (1-minJudgedShare)*total {
 			continue
 		}

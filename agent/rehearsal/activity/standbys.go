@@ -1,0 +1,65 @@
+package activity
+
+import (
+	"strings"
+	"time"
+)
+
+// Standbys holds what is known of the primary's standbys.
+type Standbys struct {
+	Known  []Standby
+	Unread int // others that may serve reads; -1 if they could not be counted
+}
+
+// Standby holds the readings of a standby. Its counters show only scans.
+type Standby struct {
+	Name         string
+	Problem      string // why it could not be read; Now then has only the statements that were read earlier
+	Now, Earlier Reading
+}
+
+// Rates returns the calls per second since the earlier reading, by fingerprint.
+func (s Standby) Rates() map[string]float64 {
+	rates := map[string]float64{}
+	if s.Problem != "" || s.Earlier.At.IsZero() {
+		return rates
+	}
+
+	seconds := max(s.Now.At.Sub(s.Earlier.At), time.Second).Seconds()
+	for _, u := range s.Now.Usage {
+		rates[u.Fingerprint] += u.Calls / seconds
+	}
+	for _, u := range s.Earlier.Usage {
+		rates[u.Fingerprint] = max(0, rates[u.Fingerprint]-u.Calls/seconds)
+	}
+	return rates
+}
+
+// standbyAccounts returns an account for each standby that was read. Unlike a primary, a standby is often idle for good.
+func standbyAccounts(standbys Standbys, replays map[string]Replay) (accounts []*Account) {
+	for _, s := range standbys.Known {
+		if s.Problem == "" {
+			a := NewAccount(Record{Now: s.Now, Earlier: s.Earlier}, replays)
+			a.standby = s.Name
+			a.isInUse = true
+			accounts = append(accounts, a)
+		}
+	}
+	return accounts
+}
+
+// withStandbys extends the primary's complete evidence on the scans of some relations to its standbys.
+func (a *Account) withStandbys(primary Evidence, relations []string) Evidence {
+	var names []string
+	for _, standby := range a.standbys {
+		if e := standby.onOwnServer(Scans, relations...); !e.IsComplete {
+			return e
+		}
+		names = append(names, standby.standby)
+	}
+
+	if len(names) > 0 {
+		primary.Text += ", and nothing unknown reads it on standby " + strings.Join(names, " or ")
+	}
+	return primary
+}

@@ -1,0 +1,44 @@
+package judge
+
+import (
+	"slices"
+
+	"foreshadow/agent/postgres/catalog"
+)
+
+// checkStandbys says which standbys a pass has not taken into account, if their readers could be harmed.
+func checkStandbys(j *judgment) (found findings) {
+	if !j.mayHarmReaders() {
+		return nil
+	}
+
+	standbys := j.Activity.Standbys
+	for _, s := range standbys.Known {
+		if s.Problem != "" {
+			found.note(unreadStandby, "standby %s could not be read (%s), so only those of its queries that are known from before were tested",
+				s.Name, s.Problem)
+		}
+	}
+
+	const remedy = "foreshadow check says how to add a standby, or to declare that it serves no reads"
+	switch {
+	case standbys.Unread < 0:
+		found.note(unreadStandby, "the primary's standbys could not be counted, and their queries may need what the migration removes or locks")
+	case standbys.Unread > 0:
+		found.note(unreadStandby, "the primary has %s that the agent cannot read, whose queries may need what the migration removes or locks; %s",
+			count(standbys.Unread, "standby"), remedy)
+	}
+	return found
+}
+
+// mayHarmReaders reports whether the migration takes away something that a query can need, or locks it for long.
+func (j *judgment) mayHarmReaders() bool {
+	isMissed := func(o catalog.Object) bool {
+		return !slices.Contains([]string{"default", "not-null constraint", "trigger", "rule"}, o.Kind) &&
+			(o.Kind != "constraint" || o.IndexKey != "")
+	}
+	losesData := func(table TableChange) bool { return len(table.Losses) > 0 }
+	blocksReads := func(h LockHold) bool { return h.Mode.BlocksReads() && h.Held > j.MaxBlock }
+	return slices.ContainsFunc(j.Schema.Removed, isMissed) || slices.ContainsFunc(j.Changed, losesData) ||
+		slices.ContainsFunc(j.Holds, blocksReads)
+}
