@@ -102,6 +102,7 @@ class Traffic(ExitStack):
         self.deployment = deployment
         self.application = application
         self.client = Client(application.settings)
+        self.reader = Client(application.settings)  # of a second server, which uses the standby
         self.pause = PAUSE_SECONDS
         self.role = OWNER
         self.calls: list[list[Call]] = []  # for each client
@@ -111,19 +112,18 @@ class Traffic(ExitStack):
     def serve(self, version: str, wrapper: Sequence[str] = ()) -> None:
         """Replaces the running version, and checks that it answers every request. The wrapper runs the server."""
         self.close()
-        name = f"server-{version}"
-        server = self.application.control("serve", version, str(self.client.port))
-        command = ["env", f"PGUSER={self.role}", *wrapper, *server]
-        self.deployment.spawn(name, command, self.application.root)
-        self.callback(self.deployment.stop, name)
+        self.start_server(f"server-{version}", version, self.client, wrapper)
+        if self.deployment.standby:
+            self.start_server("reader", version, self.reader, [f"PGHOST={self.deployment.standby}"])
         self.log_offset = self.log.stat().st_size
 
         requests = [[entry] if isinstance(entry, str) else entry for entry in self.application.settings["requests"]]
         for old, new in self.application.settings.get("moved", {}).get(version, {}).items():
             requests = [[step.replace(old, new) for step in steps] for steps in requests]
 
-        self.client.wait_for_server(self.deployment, requests[0])
-        failures = [call for call in map(self.client.send, requests) if call.error]
+        for client, steps in {self.client_for(steps): steps for steps in reversed(requests)}.items():
+            client.wait_for_server(self.deployment, steps)
+        failures = [call for call in (self.client_for(steps).send(steps) for steps in requests) if call.error]
         if failures:
             raise SystemExit(f"{self.application.name} {version} fails on its own schema: {failures}")
 
@@ -131,15 +131,24 @@ class Traffic(ExitStack):
         self.calls = [[] for _ in requests]
         self.callback(self.calls.clear)
         for steps, calls in zip(requests, self.calls, strict=True):
-            client = threading.Thread(target=self.repeat, args=(steps, calls, stopped))
-            client.start()
-            self.callback(client.join)
+            thread = threading.Thread(target=self.repeat, args=(steps, calls, stopped))
+            thread.start()
+            self.callback(thread.join)
             self.callback(stopped.set)
+
+    def start_server(self, name: str, version: str, client: Client, wrapper: Sequence[str]) -> None:
+        server = self.application.control("serve", version, str(client.port))
+        self.deployment.spawn(name, ["env", f"PGUSER={self.role}", *wrapper, *server], self.application.root)
+        self.callback(self.deployment.stop, name)
+
+    def client_for(self, steps: list[str]) -> Client:
+        only_reads = all(step.startswith("GET ") or step.split()[1].endswith("/search") for step in steps)
+        return self.reader if self.deployment.standby and only_reads else self.client
 
     def repeat(self, steps: list[str], calls: list[Call], stopped: threading.Event) -> None:
         pause = self.pause
         while not stopped.wait(pause * random.uniform(0.5, 1.5)):
-            call = self.client.send(steps)
+            call = self.client_for(steps).send(steps)
             calls.append(call)
 
             # Slow answers reduce the rate, so that the traffic does not starve the migration.

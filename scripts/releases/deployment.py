@@ -17,6 +17,7 @@ INSTANCE = "weekly"
 # directus/rows.sql repeats this token.
 API_TOKEN = "release-suite"
 TIMEOUT_SECONDS = 900
+SERVER_ACCOUNT = "postgres" if os.getuid() == 0 else None
 # The agent observes this many visits before the first test. Every tenth visit makes the rare requests.
 OBSERVED_VISITS = 30
 
@@ -35,6 +36,7 @@ class Deployment(ExitStack):
         self.program = program
         self.directory = application.directory
         self.primary = self.directory / "primary"
+        self.standby: Path | None = None  # its directory, while it runs
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
         self.port = free_port()
         self.tester = OWNER  # the login that runs the tests
@@ -55,23 +57,37 @@ class Deployment(ExitStack):
     def start_primary(self) -> None:
         """Starts the primary, and installs the application unless an earlier run finished that."""
         installed = self.directory / "installed"
-        account = "postgres" if os.getuid() == 0 else None
         if not installed.exists():
             if self.primary.exists():
                 shutil.rmtree(self.directory)
             self.primary.mkdir(mode=0o700, parents=True)
-            if account:
-                shutil.chown(self.primary, account)
-            self.run(["initdb", "--username=postgres", "--auth=trust", "--no-sync", self.primary], user=account)
+            if SERVER_ACCOUNT:
+                shutil.chown(self.primary, SERVER_ACCOUNT)
+            self.run(["initdb", "--username=postgres", "--auth=trust", "--no-sync", self.primary], user=SERVER_ACCOUNT)
 
-        settings = ["--listen_addresses=", "--wal_level=logical", "--shared_preload_libraries=pg_stat_statements"]
-        settings += ["--log_lock_waits=on", "--log_line_prefix=%m [%p] %a:%u "]
-        self.spawn("primary", ["postgres", "-F", "-D", self.primary, "-k", self.primary, *settings], user=account)
-        self.wait_for_output("primary", "ready to accept connections")
-
+        self.start_server("primary", self.primary)
         if not installed.exists():
             self.install_application()
             installed.touch()
+
+    def start_server(self, name: str, directory: Path) -> None:
+        settings = ["--listen_addresses=", "--wal_level=logical", "--shared_preload_libraries=pg_stat_statements"]
+        settings += ["--log_lock_waits=on", "--log_line_prefix=%m [%p] %a:%u "]
+        self.spawn(name, ["postgres", "-F", "-D", directory, "-k", directory, *settings], user=SERVER_ACCOUNT)
+        self.wait_for_output(name, "ready to accept")
+
+    def start_standby(self) -> None:
+        """Copies the primary to a new standby, which the next agent is told of."""
+        self.standby = self.directory / "standby"
+        shutil.rmtree(self.standby, ignore_errors=True)
+        self.standby.mkdir(mode=0o700)
+        if SERVER_ACCOUNT:
+            shutil.chown(self.standby, SERVER_ACCOUNT)
+
+        options = ["--username=postgres", "--checkpoint=fast", "--no-sync", "--write-recovery-conf"]
+        self.run(["pg_basebackup", f"--pgdata={self.standby}", *options], user=SERVER_ACCOUNT)
+        (self.standby / ".s.PGSQL.5432.lock").unlink(missing_ok=True)
+        self.start_server("standby", self.standby)
 
     def install_application(self) -> None:
         self.query(
@@ -95,7 +111,8 @@ class Deployment(ExitStack):
         if dump:
             options += [f"--dump={dump}", f"--database={name}", f"--instance={INSTANCE}"]
         else:
-            options.append(f"--source=host={self.primary} user=postgres dbname={name}")
+            hosts = f"{self.primary},{self.standby} target_session_attrs=read-write" if self.standby else self.primary
+            options.append(f"--source=host={hosts} user=postgres dbname={name}")
 
         self.spawn("agent", [self.program, "dev", "--log-level=debug", *options])
         self.wait_for_output("agent", "\nready\n")
@@ -156,7 +173,7 @@ class Deployment(ExitStack):
 
         self.processes[name] = process
         self.callback(process.wait)
-        self.callback(process.send_signal, signal.SIGINT if name == "primary" else signal.SIGTERM)
+        self.callback(process.send_signal, signal.SIGINT if name in ("primary", "standby") else signal.SIGTERM)
 
     def stop(self, name: str) -> None:
         process = self.processes.pop(name)

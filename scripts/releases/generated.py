@@ -38,7 +38,7 @@ def parse_arguments() -> argparse.Namespace:
         "--load",
         action="append",
         choices=list(GOALS),
-        help="how much of the load the agent knows; may be repeated; by default all",
+        help="how much of the load the agent knows; may be repeated; by default all but standby",
     )
     parser.add_argument("--seed", type=int, default=1, help="selects the migrations")
     parser.add_argument("--count", type=int, default=67, help="number of migrations for each application")
@@ -53,7 +53,9 @@ def parse_arguments() -> argparse.Namespace:
             parser.error(f"unknown application {name!r}")
 
     arguments.applications = arguments.applications or APPLICATIONS
-    arguments.load = arguments.load or list(GOALS)
+    arguments.load = arguments.load or ["known", "half", "none"]
+    if "standby" in arguments.load and (arguments.applications != ["mlflow"] or arguments.load[-1] != "standby"):
+        parser.error("the load standby must be the last one, and needs mlflow, which can start on a read-only database")
     return arguments
 
 
@@ -162,6 +164,9 @@ class Trials(History):
         self.restore()
         if load == "half":
             self.query(OBSERVER, (SOURCE / "hide.sql").read_text())
+
+        if load == "standby":
+            self.start_standby()
 
         self.tester = OWNER
         self.serve(PAUSE_SECONDS)

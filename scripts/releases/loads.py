@@ -21,6 +21,7 @@ class Goal:
 GOALS = {
     "known": Goal("with the load", 2, 95),
     "half": Goal("with half of the statements", 2, 70),
+    "standby": Goal("with the reads on a standby", 2, 95),
     "none": Goal("without a load", 5, 70),
 }
 
