@@ -58,6 +58,7 @@ type Probe struct {
 	Calls      []Outcome
 	Counters   map[string]catalog.Counters // scans and inserts per call, by the qualified name of a table or an index
 	Deferred   bool                        // deferred constraints were not checked
+	KeepsLinks bool                        // the links that the calls insert could not be deleted first, so they may exist
 
 	// Role made the calls. It is empty for the load's own role. Of several callers, it is the one with the most
 	// failures.
@@ -232,6 +233,11 @@ func (r *Replay) probe(ctx context.Context, conn *pgx.Conn, p *Probe, calls [][]
 	if p.Columns, err = r.l.describeColumns(ctx, conn.PgConn(), s.SQL, types); err != nil {
 		return err
 	}
+	isUnlinked, err := unlink(ctx, conn, r.l.linksOf(s), calls)
+	if err != nil {
+		return err
+	}
+	p.KeepsLinks = !isUnlinked
 	if _, err := conn.Exec(ctx, "SAVEPOINT call"); err != nil {
 		return err
 	}

@@ -142,7 +142,11 @@ func (r *Record) withoutFalseViolations(c *Comparison) *Comparison {
 	kept.Before = new(*c.Before)
 	kept.After = new(*c.After)
 	for i, call := range slices.Backward(c.After.Calls) {
-		if call.Err != nil && i < len(c.Before.Calls) && r.isFalseViolation(c.After.Index, call.Err) {
+		if call.Err == nil || i >= len(c.Before.Calls) {
+			continue
+		}
+		findsOldLink := c.After.KeepsLinks && !c.Before.KeepsLinks && call.Err.Code == uniqueViolation
+		if findsOldLink || r.isFalseViolation(c.After.Index, call.Err) {
 			kept.Before.Calls = slices.Delete(slices.Clone(kept.Before.Calls), i, i+1)
 			kept.After.Calls = slices.Delete(slices.Clone(kept.After.Calls), i, i+1)
 		}
