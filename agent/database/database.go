@@ -202,8 +202,8 @@ func (ds *Set) openForecasts(d *Database, dsn, dir string) (err error) {
 		References: d.Sampler.References, Partitions: d.Sampler.Partitions, Held: d.Sampler.Held, Inbox: inbox,
 		Usage:  d.Sampler.Usage,
 		Ranges: d.Sampler.Ranges, Sampled: d.Sampler.Sampled(), DSN: dsn, Ages: d.Shadow.ChangedAge,
-		Standbys: func() []findings.Standby {
-			return d.standbys.withIndexUsage(ds.o.Group.Standbys(ds.SystemID(), d.Name), ds.SystemID())
+		Standbys: func(ctx context.Context) []findings.Standby {
+			return d.standbys.withIndexUsage(ctx, ds.o.Group.Standbys(ds.SystemID(), d.Name), ds.SystemID())
 		},
 		Revision: d.Shadow.Revision, Excluded: d.source.ExcludedTables, Caches: &ds.Caches,
 		Found: func(list findings.List) {

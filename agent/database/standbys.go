@@ -26,7 +26,7 @@ type standby struct {
 	conninfo.Server
 	reader     *sampler.Standby
 	isDeclared bool        // in source.standbys
-	isReadable atomic.Bool // at the last sample
+	isStandby  atomic.Bool // when it last answered
 }
 
 // standbys holds the servers that the agent is told of, for one database.
@@ -97,7 +97,7 @@ func (all standbys) run(ctx context.Context) error {
 			defer server.reader.Close()
 			for {
 				state := server.reader.Sample(ctx)
-				server.isReadable.Store(state.Problem == "" && !state.IsPrimary)
+				server.isStandby.Store(state.System != "" && !state.IsPrimary)
 				if !pace.Sleep(ctx, server.reader.Interval()) {
 					return
 				}
@@ -126,15 +126,19 @@ func (all standbys) states(read func(*sampler.Standby) sampler.StandbyState) (st
 	return states
 }
 
-// withIndexUsage adds the standbys that no agent observes to those that some do.
-func (all standbys) withIndexUsage(observed []findings.Standby, system string) []findings.Standby {
+// withIndexUsage adds the standbys that no agent observes to those that some do. One that does not answer has no statistics.
+func (all standbys) withIndexUsage(ctx context.Context, observed []findings.Standby, system string) []findings.Standby {
 	for _, server := range all {
-		if !server.isReadable.Load() {
+		if !server.isDeclared && !server.isStandby.Load() {
 			continue
 		}
-		s, usage, _, err := group.Read(context.Background(), server.DSN)
+
+		s, usage, _, err := group.Read(ctx, server.DSN)
 		isKnown := slices.ContainsFunc(observed, func(other findings.Standby) bool { return other.Started.Equal(s.Started) })
-		if err == nil && s.Role == group.Standby && s.System == system && !isKnown {
+		switch {
+		case err != nil:
+			observed = append(observed, findings.Standby{Agent: server.Address})
+		case s.Role == group.Standby && s.System == system && !isKnown:
 			observed = append(observed, findings.Standby{Agent: server.Address, Started: s.Started, Since: usage.Since, Used: usage.Used})
 		}
 	}

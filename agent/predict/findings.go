@@ -45,7 +45,7 @@ func (r *Runner) renewFindings(ctx context.Context, in *inputs, found []forecast
 	input.Acknowledgments = r.o.Accepted
 	input.Plans = *cmp.Or(r.plans.Load(), &findings.Plans{})
 	if r.o.Standbys != nil {
-		input.Standbys = r.o.Standbys()
+		input.Standbys = r.o.Standbys(ctx)
 	}
 	within, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()

@@ -55,26 +55,26 @@ type Store interface {
 // Options configures a Runner. Only Store is required. Interval is 15 minutes by default.
 type Options struct {
 	Store      Store
-	Ready      <-chan struct{}                  // closed when the initial copy is complete; nil means ready
-	Sampled    <-chan struct{}                  // closed when keys, references and partitions have been read; may be nil
-	Sample     func(context.Context)            // takes a sample now; nil disables early runs
-	Shares     func() map[string]float64        // of the recent load, by statement; required with Sample
-	Ranges     func() []forecast.PartitionRange // partition bounds
-	References func() []forecast.Reference      // foreign keys; tables without timestamps follow their parents
-	Partitions func() []forecast.Reference      // each partition with its ancestors
-	Excluded   func() []change.Relation         // tables that are measured but not captured; may be nil
-	Held       func() map[string]sampler.Held   // tables currently locked by transactions
-	Usage      func() []forecast.RoleUsage      // all entries of pg_stat_statements
-	Inbox      string                           // directory of queued imports; may be empty
-	Events     string                           // file of known load events, read at every run; may be empty
-	DSN        string                           // the primary, which is checked after each run; empty means no findings
-	Standbys   func() []findings.Standby        // may be nil
-	Ages       Ages                             // may be nil
-	Revision   func(oid uint32) uint64          // changes with a table's rows; nil or 0 means unknown
-	Caches     *cache.Group                     // of the agent; may be nil
-	Found      func(findings.List)              // called with the findings of each run; may be nil
-	Accepted   []forecast.Acknowledgment        // findings that need no attention
-	Created    []string                         // declared creation times, as schema.table.column
+	Ready      <-chan struct{}                          // closed when the initial copy is complete; nil means ready
+	Sampled    <-chan struct{}                          // closed when keys, references and partitions have been read; may be nil
+	Sample     func(context.Context)                    // takes a sample now; nil disables early runs
+	Shares     func() map[string]float64                // of the recent load, by statement; required with Sample
+	Ranges     func() []forecast.PartitionRange         // partition bounds
+	References func() []forecast.Reference              // foreign keys; tables without timestamps follow their parents
+	Partitions func() []forecast.Reference              // each partition with its ancestors
+	Excluded   func() []change.Relation                 // tables that are measured but not captured; may be nil
+	Held       func() map[string]sampler.Held           // tables currently locked by transactions
+	Usage      func() []forecast.RoleUsage              // all entries of pg_stat_statements
+	Inbox      string                                   // directory of queued imports; may be empty
+	Events     string                                   // file of known load events, read at every run; may be empty
+	DSN        string                                   // the primary, which is checked after each run; empty means no findings
+	Standbys   func(context.Context) []findings.Standby // may be nil
+	Ages       Ages                                     // may be nil
+	Revision   func(oid uint32) uint64                  // changes with a table's rows; nil or 0 means unknown
+	Caches     *cache.Group                             // of the agent; may be nil
+	Found      func(findings.List)                      // called with the findings of each run; may be nil
+	Accepted   []forecast.Acknowledgment                // findings that need no attention
+	Created    []string                                 // declared creation times, as schema.table.column
 	Interval   time.Duration
 	Rates      risk.Rates // speeds of schema changes; zero means the defaults
 	Clock      func() time.Time

@@ -31,8 +31,14 @@ var (
 var optionExamples = map[string][]string{
 	"timezone": {"UTC"}, "date_trunc": {2: "UTC"}, "like_escape": {1: `\`}, "similar_to_escape": {1: `\`},
 	"encode": {1: "hex"}, "regexp_replace": {3: "g"}, "setweight": {1: "A"},
-	"current_setting": {"TimeZone"}, "set_config": {"foreshadow.replay"},
+	"current_setting": {RequiredSetting}, "set_config": {"foreshadow.replay"},
 }
+
+// RequiredSetting is the Example for the name of a setting that must exist.
+const RequiredSetting = "TimeZone"
+
+// optionalSettingExamples makes current_setting with two arguments return NULL, which its callers must expect.
+var optionalSettingExamples = []string{"foreshadow.unset", "true"}
 
 func isParam(n *pg.Node) bool { return n.GetParamRef() != nil }
 
@@ -107,8 +113,12 @@ func (r *reader) call(f *pg.FuncCall, sc *scope, u use) {
 		r.wildcards(f.Args)
 	}
 
+	examples := optionExamples[function]
+	if function == "current_setting" && len(f.Args) == 2 {
+		examples = optionalSettingExamples
+	}
 	for i, a := range f.Args {
-		inner := use{Example: at(optionExamples[function], i)}
+		inner := use{Example: at(examples, i)}
 		switch {
 		case inner.Example != "":
 			inner.Place = Option

@@ -25,7 +25,7 @@ func checkStandbys(ctx context.Context, source config.Source, out io.Writer) {
 			continue
 		}
 		fmt.Fprintf(out, "warning: standby %s cannot be read: %s\n", s.Name, s.Problem)
-		fmt.Fprintln(out, "    Check its address in source.standbys, and that it accepts the role and the password of source.dsn.")
+		fmt.Fprintln(out, "    It must accept the role and the password of source.dsn, and have pg_stat_statements in shared_preload_libraries.")
 	}
 
 	const remedy = "    Add each one to source.standbys, as HOST:PORT. Set source.idle-standbys to the number of those that serve no reads."

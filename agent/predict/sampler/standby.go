@@ -1,9 +1,11 @@
 package sampler
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -18,7 +20,7 @@ const primaryPause = time.Minute
 type StandbyState struct {
 	Name      string
 	IsPrimary bool
-	Problem   string    // why it could not be read; Now then has only the statements that were read earlier
+	Problem   string    // why its statements or its counters could not be read; those of earlier readings remain
 	System    string    // empty if it has not answered since the agent started
 	Started   time.Time // identifies the server, which can have several addresses
 	Followers int       // cascading standbys
@@ -83,6 +85,7 @@ func (s *Standby) Read(ctx context.Context) StandbyState {
 
 		s.sampler.requestRound()
 		s.takeReadings(ctx)
+		state.Problem = cmp.Or(state.Problem, s.state.Problem)
 	}
 
 	if !state.IsPrimary {
@@ -95,6 +98,13 @@ func (s *Standby) Read(ctx context.Context) StandbyState {
 func (s *Standby) takeReadings(ctx context.Context) {
 	_ = s.sampler.Sample(ctx) // only storing can fail
 	s.sampler.saveCallsIfDue()
+
+	for _, delay := range s.sampler.Delays() {
+		isOnlyPostponed := delay.Reason == string(errLargeTexts) || delay.Task == "reading statements" && delay.Reason == string(errSlow)
+		if strings.HasPrefix(delay.Task, "reading statement") && !isOnlyPostponed {
+			s.state.Problem = "pg_stat_statements: " + delay.Reason
+		}
+	}
 }
 
 // identify updates the state, and reports whether there is a session on a standby.

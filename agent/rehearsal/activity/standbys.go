@@ -14,14 +14,14 @@ type Standbys struct {
 // Standby holds the readings of a standby. Its counters show only scans.
 type Standby struct {
 	Name         string
-	Problem      string // why it could not be read; Now then has only the statements that were read earlier
+	Problem      string // why its statements or its counters could not be read; those of earlier readings remain
 	Now, Earlier Reading
 }
 
 // Rates returns the calls per second since the earlier reading, by fingerprint.
 func (s Standby) Rates() map[string]float64 {
 	rates := map[string]float64{}
-	if s.Problem != "" || s.Earlier.At.IsZero() {
+	if s.Now.At.IsZero() || s.Earlier.At.IsZero() {
 		return rates
 	}
 
@@ -35,10 +35,10 @@ func (s Standby) Rates() map[string]float64 {
 	return rates
 }
 
-// standbyAccounts returns an account for each standby that was read. Unlike a primary, a standby is often idle for good.
+// standbyAccounts returns an account for each standby whose counters were read. Unlike a primary, a standby is often idle for good.
 func standbyAccounts(standbys Standbys, replays map[string]Replay) (accounts []*Account) {
 	for _, s := range standbys.Known {
-		if s.Problem == "" {
+		if !s.Now.At.IsZero() {
 			a := NewAccount(Record{Now: s.Now, Earlier: s.Earlier}, replays)
 			a.standby = s.Name
 			a.isInUse = true

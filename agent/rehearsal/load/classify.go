@@ -53,8 +53,8 @@ var catalogTable = regexp.MustCompile("^pg_(am|attr|auth|available|cast|class|co
 var catalogText = regexp.MustCompile("(?i)^select pg_catalog[.](pg_|set_config|count|version)|from pg_catalog[.]|" +
 	"^select (public[.]|[*] from )?pg_(stat_|reload_|switch_|terminate_|cancel_|backup_|ls_|create_|drop_|[a-z_]*size)")
 
-// dumpText recognizes what pg_dump sends for each sequence. It reads tables with COPY, which is never replayed.
-var dumpText = regexp.MustCompile(`^SELECT last_value, is_called FROM [^,]+\.[^,]+$`)
+// dumpText recognizes how pg_dump reads a sequence, and a table with --inserts. Its COPY is never replayed anyway.
+var dumpText = regexp.MustCompile(`^SELECT last_value, is_called FROM [^,]+\.[^,]+$|^DECLARE _pg_dump_cursor `)
 
 // writeText recognizes a write that cannot be parsed, such as a truncated INSERT of many rows.
 var writeText = regexp.MustCompile("(?i)^(insert|update|delete|merge) ")

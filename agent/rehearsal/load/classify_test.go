@@ -81,6 +81,7 @@ func TestClassify(t *testing.T) {
 		"catalog and table":      {usage{calledOnce("SELECT 1 FROM pg_catalog.pg_locks, posts", 1, 5)}, nil, current},
 		"table with prefix pg_":  {usage{calledOnce("SELECT * FROM pg_search_documents", 1, 5)}, nil, current},
 		"sequence in a dump":     {usage{calledOnce("SELECT last_value, is_called FROM public.orders_id_seq", 1, 5)}, nil, catalogQuery},
+		"dump with inserts":      {usage{calledOnce("DECLARE _pg_dump_cursor CURSOR FOR SELECT id FROM ONLY public.t", 1, 5)}, nil, catalogQuery},
 		"administration":         {usage{calledOnce("select pg_stat_statements_reset()", 1, 5)}, nil, catalogQuery},
 		"notification":           {usage{calledOnce("SELECT pg_notify($1, $2)", 1, 5)}, nil, current},
 		"function":               {usage{calledOnce("SELECT checkout($1)", 1, 5)}, nil, current},

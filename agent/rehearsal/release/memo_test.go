@@ -81,6 +81,7 @@ func TestLaterTestsReuseMeasurementsUntilTheirTablesChange(t *testing.T) {
 	instance.Run("next", "ALTER TABLE public.customers ADD y int")
 	check("ALTER TABLE orders DROP CONSTRAINT orders_pkey", rehearsal.Fail, true)
 	for _, deployment := range []string{"ALTER TABLE public.orders ADD y int", "CREATE FUNCTION public.f() RETURNS int RETURN 1",
+		"CREATE TABLE public.notes (order_id bigint REFERENCES public.orders)",
 		"DELETE FROM public.orders WHERE id > 10; ANALYZE public.orders"} {
 		instance.Run("next", deployment)
 		check("ALTER TABLE customers ADD x int NOT NULL", rehearsal.Unknown, false)

@@ -22,6 +22,11 @@ const tenantSetupSQL = `SET search_path = public;
 const postgrestInsertSQL = `WITH source AS (INSERT INTO notes (body) SELECT body.body FROM (SELECT $1 AS json_data) payload, ` +
 	`LATERAL (SELECT body FROM json_to_record(payload.json_data) AS _(body text)) body RETURNING 1) SELECT count(*) FROM source`
 
+const postgrestUpsertSQL = `WITH source AS (INSERT INTO notes (id, body) SELECT body.id, body.body FROM (SELECT $1 AS json_data) payload, ` +
+	`LATERAL (SELECT id, body FROM json_to_record(payload.json_data) AS _(id int, body text)) body ` +
+	`WHERE set_config($2, (coalesce(nullif(current_setting($3, $4), $5)::int, $6) + $7)::text, $8) <> $9 ` +
+	`ON CONFLICT (id) DO UPDATE SET body = EXCLUDED.body RETURNING $10) SELECT count(*), nullif(current_setting($11, $12), $13)::int FROM source`
+
 func TestStatementsAreReplayedWithTheSettingsOfTheirSessions(t *testing.T) {
 	t.Parallel()
 	instance := newTestInstance(t)
@@ -38,6 +43,8 @@ func TestStatementsAreReplayedWithTheSettingsOfTheirSessions(t *testing.T) {
 	}{
 		{"inferred settings and a JSON row", postgrestInsertSQL, "", "ALTER TABLE notes ADD n int", rehearsal.Pass,
 			"taken from the instance's rows: app.tenant, request.sub", true},
+		{"upsert of PostgREST", postgrestUpsertSQL, "", "ALTER TABLE notes ADD n int NOT NULL DEFAULT 0; ALTER TABLE notes ALTER n DROP DEFAULT",
+			rehearsal.Fail, "23502", true},
 		{"setting that the migration introduces", postgrestInsertSQL, "",
 			"ALTER TABLE notes ADD n int DEFAULT 1; ALTER TABLE notes ALTER n SET DEFAULT current_setting('app.n')::int",
 			rehearsal.Fail, "42704", true},

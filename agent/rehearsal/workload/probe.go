@@ -164,7 +164,8 @@ func (r *Replay) probeAs(ctx context.Context, o Options, c caller, statements []
 		p.RoleUnavailable = r.l.callers[i].unavailable
 		p.WritesStates = len(r.l.recipes[i].states.parameters) > 0
 		p.StatesUnavailable = r.l.recipes[i].states.unavailable
-		if known == nil || p.failures() > known.failures() {
+		lacksPlan := known != nil && p.failures() == known.failures() && p.Plan == "" && known.Plan != "" // as without a privilege
+		if known == nil || p.failures() > known.failures() || lacksPlan {
 			probes[i] = p
 		}
 	}

@@ -36,6 +36,9 @@ func (l *load) newRecipe(ctx context.Context, conn *pgconn.PgConn, s statement.S
 		if at := slices.IndexFunc(s.Parameters, func(p statement.Parameter) bool { return p.Number == i+1 }); at >= 0 {
 			p = s.Parameters[at]
 		}
+		if p.Example == statement.RequiredSetting {
+			p.Example = cmp.Or(soleCustomSetting(l.o.Settings), p.Example)
+		}
 		typ, err := l.typeOf(ctx, conn, oid)
 		if err != nil {
 			return nil, err

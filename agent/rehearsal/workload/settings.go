@@ -5,6 +5,9 @@ import (
 	"context"
 	_ "embed" // for go:embed
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -63,4 +66,14 @@ func (d settingDefault) tryCommonValue(ctx context.Context, conn *pgconn.PgConn)
 		return nil
 	}
 	return value
+}
+
+// soleCustomSetting returns the name of the only custom setting among some, or "". A statement that reads a setting probably
+// reads that one.
+func soleCustomSetting(settings map[string]string) string {
+	names := slices.DeleteFunc(slices.Collect(maps.Keys(settings)), func(name string) bool { return !strings.Contains(name, ".") })
+	if len(names) != 1 {
+		return ""
+	}
+	return names[0]
 }

@@ -102,16 +102,23 @@ func (r *Record) Repetitions() map[int]Repetition {
 			continue
 		}
 		objects := x.objectsOf(c)
-		query := x.queryOf(c)
-		onlyReadsTables := len(query.Written) == 0 && !x.routines.HasAny(objects...) && !x.withCode.HasAny(objects...)
 		switch {
 		case !x.touched.HasAny(objects...):
 			repetitions[i] = RepeatNothing
-		case onlyReadsTables && !x.actedOn.HasAny(objects...) && !x.rewritten.HasAny(objects...) && !x.replannable.HasAny(objects...):
+		case x.onlyGainsColumns(x.queryOf(c), objects):
 			repetitions[i] = RepeatPlan
 		}
 	}
 	return repetitions
+}
+
+// onlyGainsColumns reports whether a statement only reads tables, and these have at most got columns that it does not name. A
+// new column can take over an unqualified name in a subquery.
+func (x reach) onlyGainsColumns(query facts.Query, objects []string) bool {
+	namesNewColumn := slices.ContainsFunc(x.Schema.Added, func(o catalog.Object) bool { return o.Kind == "column" && query.Names[o.Column] })
+	isAmong := func(names difference.Names) bool { return names.HasAny(objects...) }
+	return len(query.Written) == 0 && !namesNewColumn &&
+		!slices.ContainsFunc([]difference.Names{x.routines, x.withCode, x.actedOn, x.rewritten, x.replannable}, isAmong)
 }
 
 // changesSettings reports whether the change has effects that only the calls of the load can show.
