@@ -108,9 +108,8 @@ func (all standbys) run(ctx context.Context) error {
 	return nil
 }
 
-// states applies read to all servers at once. It leaves out a primary, and a server of which nothing suggests that it is a
-// standby.
-func (all standbys) states(read func(*sampler.Standby) sampler.StandbyState) (states []sampler.StandbyState) {
+// states applies read to all servers at once, and leaves out the primary.
+func (all standbys) states(read func(*sampler.Standby) sampler.StandbyState) []sampler.StandbyState {
 	results := make([]sampler.StandbyState, len(all))
 	var reading sync.WaitGroup
 	for i, server := range all {
@@ -118,12 +117,7 @@ func (all standbys) states(read func(*sampler.Standby) sampler.StandbyState) (st
 	}
 	reading.Wait()
 
-	for i, state := range results {
-		if !state.IsPrimary && (all[i].isDeclared || state.System != "" || len(state.Now.Usage) > 0) {
-			states = append(states, state)
-		}
-	}
-	return states
+	return slices.DeleteFunc(results, func(state sampler.StandbyState) bool { return state.IsPrimary })
 }
 
 // withIndexUsage adds the standbys that no agent observes to those that some do. One that does not answer has no statistics.

@@ -145,9 +145,15 @@ func (a *Account) onOwnServer(use Use, relations ...string) Evidence {
 	recent, isComparable := a.sum(a.recent, relations, a.earlier)
 	period := a.period()
 	isComparable = isComparable && !a.Earlier.At.IsZero()
+
+	// Nothing but queries scans an index of a standby. The agent's lookups and the loading of rows happen on the primary.
+	isExact := a.standby != "" && a.relations[relations[0]].IsIndex
 	if isComparable {
 		recent.known = recent.known.Times(1 + reportDelay.Seconds()/max(period, reportDelay).Seconds())
 		recent.background += backgroundScansPerHour * period.Hours()
+		if isExact {
+			recent.background = 0
+		}
 		recent.period = "in the last " + units.Duration(period.Round(time.Second))
 
 		// A short period without a known call may be a pause of the application.
@@ -159,6 +165,9 @@ func (a *Account) onOwnServer(use Use, relations ...string) Evidence {
 	// The inserted rows include the first ones, which no statement of the application has written.
 	total, _ := a.sum(a.total, relations, nil)
 	total.background = initialScans + recent.background
+	if isExact {
+		total.background = 0
+	}
 	total.period = "since the statistics were reset"
 	total.backgroundRows = initialRows
 	return total.compare(use &^ Inserts)
@@ -230,6 +239,10 @@ func (b balance) compare(use Use) Evidence {
 	}
 	if use&Scans != 0 && b.counted.Scans > b.known.Scans+b.background-b.counted.KeyChecks {
 		b.period += ", apart from scans that the checks of foreign keys can explain"
+	}
+	if use&Scans != 0 && b.calls == 0 && b.counted.Scans > 0 {
+		return Evidence{true, fmt.Sprintf("the primary's counters of %s show only %.0f scans, too few to tell them from maintenance, %s",
+			b.name, b.counted.Scans, b.period)}
 	}
 	if b.calls == 0 {
 		return Evidence{true, fmt.Sprintf("the primary's counters of %s show no %s by the application %s", b.name, what, b.period)}

@@ -1,6 +1,7 @@
 package activity
 
 import (
+	"strings"
 	"testing"
 
 	"foreshadow/agent/postgres/catalog"
@@ -32,6 +33,21 @@ func TestUnknownReaderOnAStandbyMakesTheEvidenceIncomplete(t *testing.T) {
 		record.Standbys.Known = []Standby{c.standby}
 		if got := NewAccount(record, nil).On(c.use, orders); got.IsComplete != c.isComplete {
 			t.Errorf("%s: evidence is complete = %t, want %t: %s", c.name, got.IsComplete, c.isComplete, got.Text)
+		}
+	}
+}
+
+func TestEachScanOfAnIndexOnAStandbyNeedsAnExplanation(t *testing.T) {
+	t.Parallel()
+	for scans, isComplete := range map[float64]bool{0: true, 3: false} {
+		standby := standbyWith(scans)
+		standby.Now.Relations[0].IsIndex = true
+		record := day(catalog.Counters{Scans: 3})
+		record.Standbys.Known = []Standby{standby}
+
+		got := NewAccount(record, nil).On(Scans, orders)
+		if got.IsComplete != isComplete || isComplete && !strings.Contains(got.Text, "only 3 scans") {
+			t.Errorf("%.0f scans: got %+v, want complete evidence = %t, which states the primary's scans", scans, got, isComplete)
 		}
 	}
 }

@@ -261,3 +261,17 @@ func TestTablesThatWereNotWrittenInTimeAreNamed(t *testing.T) {
 		{"with a new trigger", all(isOverdue, addsTrigger, withoutEvidence), unknown, "adds trigger"},
 	})
 }
+
+func TestWriteThatWasNotReplayedMayNeedAnySequence(t *testing.T) {
+	t.Parallel()
+	losesSequence := all(adds(), func(r *Record) {
+		r.Projection.Statements[0].Roles = []string{"web"}
+		r.LostPrivileges = []Privilege{{Role: "web", Access: "USAGE", Relation: "public.numbers"}}
+	})
+
+	checkVerdicts(t, Script, []verdictCase{
+		{"replayed write", losesSequence, pass, "which none of its known statements needs"},
+		{"write that always fails", all(losesSequence, callsBefore(4, failure("22P02")), callsAfter(4, failure("22P02"))), unknown,
+			"loses USAGE on public.numbers, which its statements may need"},
+	})
+}

@@ -106,6 +106,8 @@ func (j *judgment) isReplayedWithout(p Privilege) (isReplayed bool) {
 		switch {
 		case !isCompared && j.Queries[i].Names[difference.LastName(p.Relation)]: // such as COPY
 			return false
+		case p.Access == "USAGE" && judged.verdict == rehearsal.Unknown && len(j.Queries[i].Written) > 0: // it failed before a default
+			return false
 		case j.influences[i] == actsOnRows && (judged.verdict == rehearsal.Unknown || j.Compared[i].After.RoleUnavailable != ""):
 			return false
 		}
