@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -99,9 +98,11 @@ func (s *Standby) takeReadings(ctx context.Context) {
 	_ = s.sampler.Sample(ctx) // only storing can fail
 	s.sampler.saveCallsIfDue()
 
-	for _, delay := range s.sampler.Delays() {
-		isOnlyPostponed := delay.Reason == string(errLargeTexts) || delay.Task == "reading statements" && delay.Reason == string(errSlow)
-		if strings.HasPrefix(delay.Task, "reading statement") && !isOnlyPostponed {
+	// A slow reading has succeeded, and large texts are read on request.
+	s.sampler.mu.Lock()
+	defer s.sampler.mu.Unlock()
+	for what, harmless := range map[string]reasonError{"statements": errSlow, "statement texts": errLargeTexts} {
+		if delay, isDelayed := s.sampler.delays[what]; isDelayed && delay.Reason != string(harmless) {
 			s.state.Problem = "pg_stat_statements: " + delay.Reason
 		}
 	}

@@ -35,23 +35,21 @@ type Projection struct {
 	// InferredSettings is nil until a trial has read them from the unchanged instance. Its values are those of rows.
 	InferredSettings map[string]string
 
-	Standbys activity.Standbys
-	standbys []standbySelection
-
-	selected selection
-	origins  map[int]*origin // by index in Statements
+	selections
+	origins map[int]*origin // by index in Statements
 }
 
 // Project returns the forecast load and the user's statements. If optional is set, a missing forecast is not an error.
 func Project(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, horizon time.Time, o Options,
 	optional bool) (*Projection, error) {
-	load := &Projection{high: 1, origins: map[int]*origin{}}
-	if err := load.readSelections(ctx, r, s, o); err != nil {
+	all, err := readSelections(ctx, r, s, o)
+	if err != nil {
 		return nil, err
 	}
 
+	load := &Projection{high: 1, selections: all, origins: map[int]*origin{}}
 	if o.Projected && (s.Predictor != nil || !optional) {
-		p, err := projectHour(ctx, r, s, horizon, o, *load)
+		p, err := projectHour(ctx, r, s, horizon, o, all)
 		if err == nil {
 			load = p
 		} else if !optional || sqlerr.Code(err) != sqlerr.ObjectNotInState {
@@ -63,10 +61,9 @@ func Project(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, horiz
 }
 
 // projectHour returns the forecast load of the requested hour, or else of the busiest hour of the day before the horizon.
-// If the horizon has passed, it uses the next 24 hours. read has the selections.
+// If the horizon has passed, it uses the next 24 hours.
 func projectHour(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, horizon time.Time,
-	o Options, read Projection) (*Projection, error) {
-	selected := read.selected
+	o Options, all selections) (*Projection, error) {
 	now := r.Now()
 	switch {
 	case !o.hour.IsZero():
@@ -85,16 +82,15 @@ func projectHour(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, h
 		return !o.hour.IsZero() && !q.At.Equal(o.hour)
 	})
 	if len(o.Roles) > 0 {
-		if err := restrict(load, s, read.Standbys, o.Roles); err != nil {
+		if err := restrict(load, s, all.Standbys, o.Roles); err != nil {
 			return nil, err
 		}
 	}
 
 	// AddRare must know which omitted statements have a series, because their time is not part of the others' time.
-	p := &Projection{forecast: map[string]bool{}, selected: selected, origins: map[int]*origin{}, Standbys: read.Standbys,
-		standbys: read.standbys}
+	p := &Projection{forecast: map[string]bool{}, selections: all, origins: map[int]*origin{}}
 	load = slices.DeleteFunc(load, func(q forecast.QueryLoad) bool {
-		isOmitted := selected.originOf(q, o).class != current
+		isOmitted := p.selected.originOf(q, o).class != current
 		p.forecast[q.Fingerprint] = isOmitted
 		return isOmitted
 	})
@@ -114,7 +110,7 @@ func projectHour(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, h
 			p.unknown, p.UnknownTime = p.unknown+rate, p.UnknownTime+ms
 		default:
 			p.forecast[q.Fingerprint] = true
-			p.add(selected[q.Fingerprint], workload.Statement{Text: withoutConstants(q.Query), Rate: rate,
+			p.add(p.selected[q.Fingerprint], workload.Statement{Text: withoutConstants(q.Query), Rate: rate,
 				Rows: q.RowsPerCall, Measured: true, Time: ms})
 		}
 		median, total = median+q.CallsPerSec.P50, total+rate

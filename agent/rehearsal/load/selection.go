@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/activity"
 	"foreshadow/agent/rehearsal/dismiss"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/forecast"
@@ -28,17 +29,23 @@ type origin struct {
 // selection holds the statements of the selected roles by fingerprint, including those that are not load.
 type selection map[string]*origin
 
+// selections holds the statements of all servers.
+type selections struct {
+	selected selection // of the primary
+	Standbys activity.Standbys
+	standbys []standbySelection
+}
+
 // readSelections classifies the statements that the servers have executed until now.
-func (p *Projection) readSelections(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, o Options) (err error) {
-	p.selected = selection{}
+func readSelections(ctx context.Context, r *rehearsal.Runner, s rehearsal.Source, o Options) (all selections, err error) {
 	if !o.Projected || s.Usage == nil {
-		return nil
+		return selections{selected: selection{}}, nil
 	}
 
 	var reading errgroup.Group
 	if o.WithStandbys && s.Standbys != nil {
 		reading.Go(func() (err error) {
-			p.Standbys, err = s.Standbys(ctx)
+			all.Standbys, err = s.Standbys(ctx)
 			return err
 		})
 	}
@@ -46,21 +53,21 @@ func (p *Projection) readSelections(ctx context.Context, r *rehearsal.Runner, s 
 		s.Sample(ctx)
 	}
 	if err := reading.Wait(); err != nil {
-		return fmt.Errorf("read the standbys: %w", err)
+		return all, fmt.Errorf("read the standbys: %w", err)
 	}
 
 	var changes []forecast.SchemaEvent
 	if s.SchemaChanges != nil {
 		if _, changes, err = s.SchemaChanges(ctx); err != nil {
-			return err
+			return all, err
 		}
 	}
 	now := r.Now()
-	p.selected = newSelection(classify(s.Usage(), changes, now), o, now)
-	for _, standby := range p.Standbys.Known {
-		p.standbys = append(p.standbys, standbySelection{standby, newSelection(classify(standby.Now.Usage, changes, now), o, now)})
+	all.selected = newSelection(classify(s.Usage(), changes, now), o, now)
+	for _, standby := range all.Standbys.Known {
+		all.standbys = append(all.standbys, standbySelection{standby, newSelection(classify(standby.Now.Usage, changes, now), o, now)})
 	}
-	return nil
+	return all, nil
 }
 
 // newSelection applies the user's options. A statement is load if it is load for any selected role.

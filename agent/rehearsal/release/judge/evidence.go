@@ -216,16 +216,3 @@ func writesOf(q facts.Query) (use activity.Use) {
 	}
 	return use
 }
-
-// stepNaming returns the step that has changed an object, or noStep. No later one can have named a removed object.
-func (r *Record) stepNaming(o catalog.Object) int {
-	signature, _, _ := strings.Cut(o.Name, "(")
-	name := cmp.Or(o.Column, difference.LastName(signature))
-	for i, s := range slices.Backward(r.Steps) {
-		addsIt := slices.ContainsFunc(s.Facts.Constraints, func(k facts.Constraint) bool { return k.Table == o.Table && k.Name == name })
-		if addsIt || s.Facts.Names[name] && (o.Column == "" || s.Facts.Names[o.RelationName]) {
-			return i
-		}
-	}
-	return r.soleStep(func(i int) bool { return r.Steps[i].Facts.Names[o.RelationName] })
-}

@@ -245,13 +245,3 @@ func checkSlowTriggers(j *judgment) findings {
 	}
 	return j.weigh(rehearsal.Unknown, "the migration may slow down writes of the application", uniqueHarms(harms))
 }
-
-// stepOfTriggers returns the step that has added a trigger to a table, or noStep.
-func (r *Record) stepOfTriggers(relation string) int {
-	for _, o := range r.Schema.Added {
-		if o.Kind == "trigger" && o.Relation == relation {
-			return r.stepNaming(o)
-		}
-	}
-	return noStep
-}

@@ -1,8 +1,11 @@
 package judge
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/rehearsal/release/facts"
 	"foreshadow/agent/rehearsal/workload"
@@ -59,6 +62,29 @@ func (r *Record) stepThatLost(table TableChange, column string) int {
 			return w.Table == table.Name && (w.Deletes || w.IsIndirect)
 		})
 	})
+}
+
+// stepNaming returns the step that has changed an object, or noStep. No later one can have named a removed object.
+func (r *Record) stepNaming(o catalog.Object) int {
+	signature, _, _ := strings.Cut(o.Name, "(")
+	name := cmp.Or(o.Column, difference.LastName(signature))
+	for i, s := range slices.Backward(r.Steps) {
+		addsIt := slices.ContainsFunc(s.Facts.Constraints, func(k facts.Constraint) bool { return k.Table == o.Table && k.Name == name })
+		if addsIt || s.Facts.Names[name] && (o.Column == "" || s.Facts.Names[o.RelationName]) {
+			return i
+		}
+	}
+	return r.soleStep(func(i int) bool { return r.Steps[i].Facts.Names[o.RelationName] })
+}
+
+// stepOfTriggers returns the step that has added a trigger to a table, or noStep.
+func (r *Record) stepOfTriggers(relation string) int {
+	for _, o := range r.Schema.Added {
+		if o.Kind == "trigger" && o.Relation == relation {
+			return r.stepNaming(o)
+		}
+	}
+	return noStep
 }
 
 // soleStep returns the step that matches, or noStep unless there is exactly one.
