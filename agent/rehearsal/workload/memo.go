@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"foreshadow/agent/orchestrator/builder/masking"
+	"foreshadow/sql/lexer"
+	"foreshadow/sql/statement"
 )
 
 // Memo holds the parameters and probes of an earlier Replay, by SQL text. It is valid only for the same rows and the same
@@ -29,7 +31,7 @@ func (r *Replay) Memo(probes map[int]*Probe) Memo {
 			memo[used.SQL] = &remembered{known.recipe, known.calls, *p}
 			continue
 		}
-		if masking.ReadsClock(used.SQL, nil) { // its rows can change with time alone
+		if selectsByClock(used.Statement) {
 			continue
 		}
 		if used.states.isUnread {
@@ -45,6 +47,19 @@ func (r *Replay) Memo(probes map[int]*Probe) Memo {
 		memo[used.SQL] = &remembered{fixed, r.calls[i], *p}
 	}
 	return memo
+}
+
+// selectsByClock reports whether a statement's rows can change with time alone. A time that it only stores has no such effect.
+func selectsByClock(s statement.Statement) bool {
+	if len(s.Relations) != 1 || s.Command != "INSERT" && s.Command != "UPDATE" {
+		return masking.ReadsClock(s.SQL, nil)
+	}
+	for token := range lexer.Tokens(s.SQL) {
+		if token.Is("where") {
+			return masking.ReadsClock(s.SQL[token.From:], nil)
+		}
+	}
+	return false
 }
 
 // Outdated takes the probes of all statements, and returns the indexes of those whose remembered parameters now have other
