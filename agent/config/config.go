@@ -150,7 +150,7 @@ type Instances struct {
 	Masking           string        `help:"Default masking mode. rules masks the columns that have a rule; strict also masks all others that can hold text or look personal." enum:"rules,strict" default:"rules"`
 	Nice              int           `help:"Nice value of instance builds, from 0 (normal priority) to 19." env:"FORESHADOW_INSTANCES_NICE" default:"10"`
 	ConcurrentTests   int           `help:"Number of release tests that run at once; further ones wait. 0 means one for every two CPUs." env:"FORESHADOW_INSTANCES_CONCURRENT_TESTS" default:"0"`
-	KeepReports       time.Duration `help:"How long the reports of tests and drills are kept. 0 keeps all." env:"FORESHADOW_INSTANCES_KEEP_REPORTS" default:"400d" off:"0"`
+	KeepReports       time.Duration `help:"How long the reports of tests and drills are kept; the default is 400 days. 0 keeps all." env:"FORESHADOW_INSTANCES_KEEP_REPORTS" default:"9600h" off:"0"`
 	RequireActivation bool          `help:"Refuse instances until both accounts have activated them (set at the first start)."`
 	Backend           string        `help:"Default backend for instances: local (the agent's host) or kubernetes." env:"FORESHADOW_INSTANCES_BACKEND" enum:"local,kubernetes" default:"local"`
 	Kubeconfig        string        `help:"Kubeconfig file, for an agent that runs outside the Kubernetes cluster." env:"FORESHADOW_INSTANCES_KUBECONFIG" placeholder:"FILE"`
