@@ -172,24 +172,32 @@ func TestHarmsAreFoundWithoutAnyStatement(t *testing.T) {
 	instance.Run("next", "CREATE ROLE web; GRANT web TO foreshadow_approver")
 
 	setup := "SET search_path = public;"
-	script := "BEGIN;"
+	var migrations []string
 	for i, c := range harmCases {
 		names := strings.NewReplacer("@", fmt.Sprintf("t%03d", i))
 		setup += names.Replace(harmTableSQL + c.setup + ";")
-		script += names.Replace(c.migration + ";")
+		migrations = append(migrations, names.Replace(c.migration+";"))
 	}
 	if err := instance.Exec(t.Context(), inside.Approver, "next", setup); err != nil {
 		t.Fatal(err)
 	}
 
-	report, err := Run(t.Context(), newTestRunner(t, instance), Request{Instance: "next", Script: script + "COMMIT",
-		Params: map[string]string{"max_block": "1h"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, c := range harmCases {
-		if got, causes := objectionsTo(report, fmt.Sprintf("t%03d", i)); got != c.want {
-			t.Errorf("t%03d: %s: got %q %q, want %q", i, c.migration, got, causes, c.want)
+	// On a busy host, one migration of all tables would reach ownRowsTime.
+	const casesPerMigration = 25
+	runner := newTestRunner(t, instance)
+	for first := 0; first < len(harmCases); first += casesPerMigration {
+		end := min(first+casesPerMigration, len(harmCases))
+		script := "BEGIN;" + strings.Join(migrations[first:end], "") + "COMMIT"
+		report, err := Run(t.Context(), runner, Request{Instance: "next", Script: script,
+			Params: map[string]string{"max_block": "1h"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i := first; i < end; i++ {
+			c := harmCases[i]
+			if got, causes := objectionsTo(report, fmt.Sprintf("t%03d", i)); got != c.want {
+				t.Errorf("t%03d: %s: got %q %q, want %q", i, c.migration, got, causes, c.want)
+			}
 		}
 	}
 }
