@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"time"
-)
 
-const auroraReadersSQL = "SELECT count(*) FROM aurora_replica_status() WHERE session_id <> 'MASTER_SESSION_ID'"
+	"foreshadow/agent/postgres/conninfo"
+)
 
 // CountReplicas returns the number of physical replicas that a primary has, connected or not.
 func CountReplicas(ctx context.Context, dsn string) (int, error) {
@@ -18,12 +18,20 @@ func CountReplicas(ctx context.Context, dsn string) (int, error) {
 	}
 	defer db.Close()
 
-	var replicas, readers int
 	var isAurora bool
-	err = errors.Join(db.QueryRow(ctx, script("replica_count")).Scan(&replicas),
-		db.QueryRow(ctx, "SELECT to_regproc('aurora_replica_status') IS NOT NULL").Scan(&isAurora))
+	if err := db.QueryRow(ctx, isAuroraSQL).Scan(&isAurora); err != nil {
+		return 0, err
+	}
+	return countReplicas(ctx, db, isAurora)
+}
+
+// countReplicas also returns those that it could count despite an error.
+func countReplicas(ctx context.Context, db *conninfo.Reader, isAurora bool) (int, error) {
+	var replicas, readers int
+	err := db.QueryRow(ctx, script("replica_count")).Scan(&replicas)
 	if isAurora {
-		err = errors.Join(err, db.QueryRow(ctx, auroraReadersSQL).Scan(&readers))
+		const sql = "SELECT count(*) FROM aurora_replica_status() WHERE session_id <> 'MASTER_SESSION_ID'"
+		err = errors.Join(err, db.QueryRow(ctx, sql).Scan(&readers))
 	}
 	return replicas + readers, err
 }
@@ -39,14 +47,8 @@ type replicaUsage struct {
 func (u replicaUsage) Unread() int { return max(0, u.Known-u.Read) }
 
 func readReplicaUsage(ctx context.Context, f *finder) replicaUsage {
-	u := replicaUsage{used: []uint32{}}
-	u.counted = f.list.Record("the number of replicas", f.db.QueryRow(ctx, script("replica_count")).Scan(&u.Known))
-	if f.server.Aurora {
-		var readers int
-		u.counted = f.list.Record("the number of readers", f.db.QueryRow(ctx, auroraReadersSQL).Scan(&readers)) && u.counted
-		u.Known += readers
-	}
-	u.Known = max(u.Known, len(f.Standbys))
+	count, err := countReplicas(ctx, f.db, f.server.Aurora)
+	u := replicaUsage{Known: max(count, len(f.Standbys)), counted: f.list.Record("the number of replicas", err), used: []uint32{}}
 
 	standbys := slices.Clone(f.Standbys)
 	for i, replica := range f.Replicas {

@@ -7,6 +7,8 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 )
 
+const isAuroraSQL = "SELECT to_regproc('aurora_version') IS NOT NULL"
+
 // Server holds facts that several checks need. Each has its own query, because a managed service may withhold any
 // function or view.
 type Server struct {
@@ -21,7 +23,7 @@ func ReadServer(ctx context.Context, db *conninfo.Reader, list *List) Server {
 	s := Server{Standby: db.PgConn().ParameterStatus("in_hot_standby") == "on"}
 	list.Record("the version", db.QueryRow(ctx, "SELECT current_setting('server_version_num')::int / 10000").Scan(&s.Major))
 	list.Record("recovery", db.QueryRow(ctx, "SELECT pg_is_in_recovery()").Scan(&s.Standby))
-	list.Record("the kind of server", db.QueryRow(ctx, "SELECT to_regproc('aurora_version') IS NOT NULL").Scan(&s.Aurora))
+	list.Record("the kind of server", db.QueryRow(ctx, isAuroraSQL).Scan(&s.Aurora))
 	list.Record("the age of the statistics", db.QueryRow(ctx, script("statistics_age")).Scan(&s.StatisticsSeconds))
 
 	// A promoted standby has seen the primary's load only since the end of its recovery.
