@@ -43,7 +43,7 @@ type Source struct {
 	Group           string   `help:"Name shared by the agents beside the servers of one highly available cluster. Only one of them captures the primary." placeholder:"NAME"`
 	Local           string   `help:"Connection string of the server beside this agent, whose role, load and index usage the agent reports. Defaults to source.dsn." placeholder:"DSN"`
 	Standbys        []string `help:"Further standbys that serve reads, for release tests and index advice. They are reached with the other parameters of source.dsn." placeholder:"HOST[:PORT]"`
-	IdleStandbys    int      `help:"Number of standbys that the agent is not told of, and that serve no reads. Reports do not warn of them." default:"0"`
+	IdleStandbys    int      `help:"Number of standbys that no setting names, and that serve no reads. Reports do not warn of them." default:"0"`
 	// Use Names and All to read Databases.
 	Databases   []string `help:"Databases to capture, or all, which includes new ones. Defaults to the database in the connection string." placeholder:"NAME"`
 	Exclude     []string `help:"Schemas, tables and columns whose values are never stored, as schema.*, schema.table or schema.table.column." placeholder:"NAME"`
@@ -277,9 +277,6 @@ func (s Source) checkStandbys() error {
 			return fmt.Errorf("source.standbys: entry %d is not of the form HOST or HOST:PORT", i+1) // it may have a password
 		}
 	}
-	if s.IdleStandbys < 0 {
-		return fmt.Errorf("source.idle-standbys: %d is negative", s.IdleStandbys)
-	}
 	return nil
 }
 
@@ -308,7 +305,7 @@ func (s *Settings) checkNumbers() (all error) {
 	}
 
 	counts := map[string]int{"source.copies": s.Source.Copies, "shadow.threads": s.Shadow.Threads,
-		"shadow.queries": s.Shadow.Queries}
+		"shadow.queries": s.Shadow.Queries, "source.idle-standbys": s.Source.IdleStandbys}
 	for _, key := range slices.Sorted(maps.Keys(counts)) {
 		if counts[key] < 0 {
 			all = errors.Join(all, fmt.Errorf("%s: %d is negative", key, counts[key]))
