@@ -93,6 +93,17 @@ func TestPassHasOneLineForEachKindOfFinding(t *testing.T) {
 	}
 }
 
+func TestUnreadStandbysStandDirectlyBelowAPass(t *testing.T) {
+	t.Parallel()
+	r := passWithNotes()
+	r.Findings = append(r.Findings, Finding{Check: new("any"), Verdict: Pass, Summary: standbysLabel, Cause: new("one is not read")})
+
+	const want = "pass: all is well\n  Standbys: one is not read.\n  Changed: 3 rows.\n"
+	if got := printed(t, r, "text"); !strings.HasPrefix(got, want) {
+		t.Errorf("text = %q, want it to begin with %q", got, want)
+	}
+}
+
 func TestCaveatsNameTheFirstCausesOfEachKind(t *testing.T) {
 	t.Parallel()
 	r := passWithNotes()

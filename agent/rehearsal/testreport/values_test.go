@@ -29,6 +29,7 @@ func TestValuesEqualThoseOfTheAgent(t *testing.T) {
 		{phaseBefore, judge.PhaseBefore},
 		{phaseAfter, judge.PhaseAfter},
 		{notePlanChanged, judge.NotePlanChanged},
+		{standbysLabel, judge.UnreadStandby},
 	} {
 		if c.got != c.want {
 			t.Errorf("value = %q, want %q", c.got, c.want)

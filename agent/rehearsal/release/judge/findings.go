@@ -8,7 +8,7 @@ import (
 
 // Findings that do not prevent a pass have these summaries. The reason of a pass lists their causes in this order.
 const (
-	unreadStandby = "Standbys"
+	UnreadStandby = "Standbys"
 	changedRows   = "Changed"
 	evidence      = "Evidence"
 	notChecked    = "Not checked"

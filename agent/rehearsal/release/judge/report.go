@@ -114,7 +114,7 @@ func (p *report) summarizePass() string {
 func (p *report) addVerdict(decisive *finding) {
 	sentences := []string{decisive.String()}
 	if decisive.Verdict == rehearsal.Pass {
-		for _, summary := range []string{unreadStandby, changedRows, evidence, notChecked, warning} {
+		for _, summary := range []string{UnreadStandby, changedRows, evidence, notChecked, warning} {
 			sentences = append(sentences, p.listNotes(summary)...)
 		}
 	}

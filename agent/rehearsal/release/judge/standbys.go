@@ -15,7 +15,7 @@ func checkStandbys(j *judgment) (found findings) {
 	standbys := j.Activity.Standbys
 	for _, s := range standbys.Known {
 		if s.Problem != "" {
-			found.note(unreadStandby, "standby %s could not be read (%s), so only those of its queries that are known from before were tested",
+			found.note(UnreadStandby, "standby %s could not be read (%s), so only those of its queries that are known from before were tested",
 				s.Name, s.Problem)
 		}
 	}
@@ -23,9 +23,9 @@ func checkStandbys(j *judgment) (found findings) {
 	const remedy = "foreshadow check says how to add a standby, or to declare that it serves no reads"
 	switch {
 	case standbys.Unread < 0:
-		found.note(unreadStandby, "the primary's standbys could not be counted, and their queries may need what the migration removes or locks")
+		found.note(UnreadStandby, "the primary's standbys could not be counted, and their queries may need what the migration removes or locks")
 	case standbys.Unread > 0:
-		found.note(unreadStandby, "the primary has %s that the agent cannot read, whose queries may need what the migration removes or locks; %s",
+		found.note(UnreadStandby, "the primary has %s that the agent cannot read, whose queries may need what the migration removes or locks; %s",
 			count(standbys.Unread, "standby"), remedy)
 	}
 	return found
