@@ -14,6 +14,9 @@ const standbySchemaSQL = `CREATE TABLE bikes AS SELECT i AS id, 'SN' || i AS ser
 	ALTER TABLE bikes ADD PRIMARY KEY (id); CREATE INDEX by_serial ON bikes (serial); CREATE INDEX by_color ON bikes (color);
 	GRANT SELECT ON bikes TO analyst, foreshadow; ANALYZE bikes`
 
+const bikeSeriesSQL = `SELECT '[' || string_agg(DISTINCT description, '; ') || ']' FROM foreshadow.series
+	WHERE description LIKE 'SELECT % FROM bikes WHERE %'`
+
 // sendQueries sends a query 200 times, with another number each time.
 func sendQueries(t *testing.T, server *pgtest.Detached, format string) {
 	t.Helper()
@@ -65,7 +68,13 @@ func TestReleaseTestsIncludeTheQueriesOfStandbys(t *testing.T) {
 	expect("ALTER TABLE bikes DROP frame", "fail:", "on standby "+address)
 	expect("DROP INDEX by_color", "pass:", "failed. Standbys: the primary has 1 standby that the agent cannot read",
 		"nothing unknown reads it on standby")
-	owner.answers(t, "alice", "SELECT 'found: ' || count(*) FROM foreshadow.series WHERE description LIKE '%serial =%'", "found: 0")
+
+	t.Log("index advice weighs the standbys' queries, but only the primary's are forecast")
+	sendQueries(t, listed, "SELECT id FROM bikes WHERE frame = 'frame %d'")
+	if advice, _ := owner.psql(t, "alice", "shop", "-c", "ADVISE ON gate"); !strings.Contains(advice, "(frame)") {
+		t.Errorf("advice = %s\nwant an index on frame", advice)
+	}
+	owner.answers(t, "alice", bikeSeriesSQL, "[SELECT color FROM bikes WHERE id = $1]")
 
 	checked := foreshadow(t, "", "check", "--config", filepath.Join(owner.dir, "foreshadow.yaml"))
 	for _, want := range []string{"ok: release tests include the reads of standby " + address, "source.idle-standbys"} {
