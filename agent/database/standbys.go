@@ -29,7 +29,7 @@ type standby struct {
 	isStandby  atomic.Bool // when it last answered
 }
 
-// standbys holds the servers that the agent is told of, for one database.
+// standbys holds the servers that the settings name, for one database.
 type standbys []*standby
 
 // standbyServers lists the servers that may be standbys. An observer reads only its own, since the owner reads the others.
@@ -169,7 +169,7 @@ func newStandbys(states []sampler.StandbyState, system string, attached, idle in
 // CallStandbys is the method with which the owner of a group asks an observer for ReadOwnStandbys. It takes a database name.
 const CallStandbys = "standbys"
 
-// ReadOwnStandbys reads the standbys that this agent is told of.
+// ReadOwnStandbys reads the standbys that this agent's settings name.
 func (ds *Set) ReadOwnStandbys(ctx context.Context, name string) ([]sampler.StandbyState, error) {
 	d, err := ds.Lookup(name)
 	if err != nil {

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/cluster/durable"
-
 	"github.com/google/go-cmp/cmp"
+
+	"foreshadow/cluster/durable"
 )
 
 // openStoredReports opens a copy of testdata/reports, which has one report of each version.

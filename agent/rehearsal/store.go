@@ -48,11 +48,11 @@ func (p Report) summary() Report {
 }
 
 func (r *Runner) reportFiles() durable.Records[Report] {
-	return durable.Records[Report]{Dir: r.Dir, Numbered: true}
+	return durable.Records[Report]{Dir: r.Dir}
 }
 
 func (r *Runner) summaryFiles() durable.Records[Report] {
-	return durable.Records[Report]{Dir: filepath.Join(r.Dir, "summaries"), Numbered: true}
+	return durable.Records[Report]{Dir: filepath.Join(r.Dir, "summaries")}
 }
 
 func (r *Runner) reportPath(id int64) string { return r.reportFiles().Path(strconv.FormatInt(id, 10)) }

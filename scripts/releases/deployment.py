@@ -77,7 +77,7 @@ class Deployment(ExitStack):
         self.wait_for_output(name, "ready to accept")
 
     def start_standby(self) -> None:
-        """Copies the primary to a new standby, which the next agent is told of."""
+        """Copies the primary to a new standby, which the next agent reads."""
         self.standby = self.directory / "standby"
         shutil.rmtree(self.standby, ignore_errors=True)
         self.standby.mkdir(mode=0o700)

@@ -27,7 +27,7 @@ type tableState struct {
 	Attempts, Writes, Deletes      int64    // in rows; only Writes omits those that were rolled back
 	Updates, Analyses              int64
 	Columns                        []columnState
-	SequencePosition               float64 // rises whenever one of its own sequences returns a value
+	SequencePosition               float64 // rises whenever a sequence that it owns returns a value
 }
 
 type columnState struct {
