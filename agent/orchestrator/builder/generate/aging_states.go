@@ -113,14 +113,14 @@ func (p *planner) readRequiredChildren(ctx context.Context, t *table, states []*
 		isLate := isSubject && slices.Contains(t.lateChildren, child)
 		for i, s := range states {
 			found[i].ExplainsExceptions = isExplained
-			s.recordDemands(child, found[i], isLate, isSubject && child.subject.hasTiedAmount)
+			s.recordDemands(child, found[i], isLate, isSubject && child.subject.hasAmount)
 		}
 	}
 	return nil
 }
 
 // recordDemands records which changes of state need a row in a child table, or forbid it.
-func (s *stateColumn) recordDemands(child *table, traits inspect.StateTraits, isLate, hasTiedAmount bool) {
+func (s *stateColumn) recordDemands(child *table, traits inspect.StateTraits, isLate, hasAmount bool) {
 	for _, change := range s.allPairs() {
 		gains, loses := traits.Demands(0, change.from, change.to)
 		if gains && !slices.Contains(s.requiredChildren, child) {
@@ -134,7 +134,7 @@ func (s *stateColumn) recordDemands(child *table, traits inspect.StateTraits, is
 	}
 
 	// Any change may depend on the sum of such children, as when the last installment settles an invoice.
-	if hasTiedAmount && slices.Contains(s.requiredChildren, child) {
+	if hasAmount && slices.Contains(s.requiredChildren, child) {
 		for _, change := range s.allPairs() {
 			s.blocked[change] = "rows in " + child.Label()
 		}

@@ -128,6 +128,41 @@ func TestRealRowIsNotSettledWithTheAmountOfAnotherOrTwice(t *testing.T) {
 	}
 }
 
+func TestRealRowIsNotSettledWithAnAmountThatNoColumnOfItShows(t *testing.T) {
+	t.Parallel()
+	source := seedtest.NewSource(t, amountsSQL+`;
+		CREATE TABLE lines (id serial PRIMARY KEY, invoice_id int NOT NULL REFERENCES invoices, price numeric NOT NULL);
+		INSERT INTO lines (invoice_id, price) SELECT id, total / 2 FROM invoices, generate_series(1, 2) ORDER BY id;
+		ALTER TABLE invoices DROP total`)
+	growFor90Days(t, source, "later", dataset.Projection{Targets: map[string]int64{
+		"public.invoices": 3900, "public.payments": 5650, "public.lines": 7800}})
+
+	source.Expect(t, "later", map[string]string{
+		"paid invoices have the sum of their lines": `SELECT bool_and((SELECT sum(price) FROM lines WHERE invoice_id = i.id) =
+			(SELECT sum(amount) FROM payments WHERE invoice_id = i.id)) FROM invoices i WHERE status = 'paid'`,
+	})
+}
+
+// An invoice is paid after 10 to 150 days, which can be longer than the horizon.
+func TestRealRowIsNotSettledWithTheAmountOfAnotherIfPaymentsAreSlow(t *testing.T) {
+	t.Parallel()
+	source := seedtest.NewSource(t, agoFunction+`
+		CREATE TABLE invoices (id int PRIMARY KEY, status text NOT NULL, total numeric NOT NULL, created_at timestamptz NOT NULL);
+		CREATE TABLE payments (id serial PRIMARY KEY, invoice_id int NOT NULL REFERENCES invoices, amount numeric NOT NULL,
+			created_at timestamptz NOT NULL);
+		INSERT INTO invoices SELECT n, 'open', 10 + (hashint4(n) & 255), ago((6000 - n) / 10.) FROM generate_series(1, 6000) n;
+		INSERT INTO payments (invoice_id, amount, created_at)
+			SELECT * FROM (SELECT id, total, created_at + (1 + id % 15) * interval '240 hours' AS at FROM invoices) due
+			WHERE at < ago(0) ORDER BY at;
+		UPDATE invoices SET status = 'paid' WHERE id IN (SELECT invoice_id FROM payments)`)
+	growFor90Days(t, source, "later", dataset.Projection{Targets: map[string]int64{"public.invoices": 6900, "public.payments": 6100}})
+
+	source.Expect(t, "later", map[string]string{
+		"real invoices are open, or paid once with their total": `SELECT bool_and(total * (status = 'paid')::int =
+			(SELECT coalesce(sum(amount), 0) FROM payments WHERE invoice_id = i.id)) FROM invoices i WHERE id <= 6000`,
+	})
+}
+
 func TestRealRowIsNotPaidAgainWithAShortHorizonOrAVolume(t *testing.T) {
 	t.Parallel()
 	source := seedtest.NewSource(t, amountsSQL)

@@ -21,13 +21,13 @@ type subject struct {
 	once   []string // those that a parent has at most once
 	late   bool     // rows arrive for parents that are older than the window, and the copies go to their heirs
 
-	isBrief       bool // rows arrive only while their parent is younger than the window, like payments but unlike orders
-	hasTiedAmount bool // see readTiedAmount
+	isBrief   bool // rows arrive only while their parent is younger than the window, like payments but unlike orders
+	hasAmount bool // see hasAmount
 }
 
 const (
-	minLateShare       = 0.01 // of the rows in the window
-	minTiedCorrelation = 0.7  // allows for partial payments
+	minLateShare = 0.01 // of the rows in the window
+	maxRating    = 10   // integers up to this are ratings or positions rather than amounts
 )
 
 // subjectReference returns the reference to the largest parent if that grows, or nil.
@@ -149,10 +149,11 @@ func (p *planner) readLateness(ctx context.Context, t *table, s *subject) error 
 	s.isBrief = isBrief
 
 	isTied, err := p.hasTiedReference(ctx, t, s)
-	if err == nil && s.isBrief {
-		err = p.readTiedAmount(ctx, t, s)
+	if err == nil {
+		s.hasAmount, err = p.hasAmount(ctx, t)
 	}
-	s.late = !isTied && !s.hasTiedAmount
+	suitsNoHeir := isTied || s.isBrief && s.hasAmount
+	s.late = !suitsNoHeir
 	mayRevealRows := s.late && (p.schema.Secured || t.Column(s.Columns[0]).InView)
 	if mayRevealRows {
 		s.late = false
@@ -188,40 +189,24 @@ func (p *planner) hasTiedReference(ctx context.Context, t *table, s *subject) (b
 	return false, nil
 }
 
-// readTiedAmount examines whether a number in the rows follows one in their subject, as a payment follows the total of its
-// invoice. It would not suit an heir, which has another total.
-func (p *planner) readTiedAmount(ctx context.Context, t *table, s *subject) error {
-	var correlations []string
-	for _, own := range t.amounts() {
-		for _, theirs := range s.parent.amounts() {
-			isRecomputed := func(d *dataset.Derived) bool { return d.Column == theirs && d.Child == t.Table }
-			if !slices.ContainsFunc(s.parent.Derived, isRecomputed) {
-				correlations = append(correlations,
-					quote.Fill(sqlFile("correlation"), quote.Fields{"own": own, "theirs": theirs, "min_rows": inspect.MinRows}))
-			}
+// hasAmount reports whether a table has a number that varies, other than a key, kind, state or rating. Such a number may depend
+// on the row's subject, as a payment depends on the lines of its invoice, and would then be wrong for an heir.
+func (p *planner) hasAmount(ctx context.Context, t *table) (bool, error) {
+	var conditions []string
+	for _, c := range t.Columns {
+		if !c.IsQuantity() || t.InKey(c.Name) || t.reference(c.Name) != nil || c.IsKind || t.namesState(c) {
+			continue
 		}
+		condition := "min(t.{column}) < max(t.{column})"
+		if c.IsInteger() {
+			condition += " AND (min(t.{column}) < -{max_rating} OR max(t.{column}) > {max_rating})"
+		}
+		conditions = append(conditions, quote.Fill(condition, quote.Fields{"column": c, "max_rating": maxRating}))
 	}
-	if len(correlations) == 0 {
-		return nil
+	if len(conditions) == 0 {
+		return false, nil
 	}
-
-	query := quote.Fill("SELECT (greatest({correlations}) >= {threshold}) IS TRUE FROM {sample} JOIN {parent} p ON {refers}", quote.Fields{
-		"correlations": strings.Join(correlations, ", "),
-		"threshold":    minTiedCorrelation,
-		"sample":       t.SmallSample(),
-		"parent":       s.parent,
-		"refers":       s.On("p", "t"),
-	})
-	return p.db.Scan(ctx, query, &s.hasTiedAmount)
-}
-
-// amounts returns the first columns that hold numbers other than keys, kinds and states.
-func (t *table) amounts() []*dataset.Column {
-	const maxAmounts = 10 // each is compared with each of another table
-	columns := dataset.Filter(t.Columns, func(c *dataset.Column) bool {
-		return c.IsQuantity() && !t.InKey(c.Name) && t.reference(c.Name) == nil && !c.IsKind && !t.namesState(c)
-	})
-	return columns[:min(len(columns), maxAmounts)]
+	return p.db.Holds(ctx, fmt.Sprintf("SELECT (%s) IS TRUE FROM %s", strings.Join(conditions, " OR "), t.SmallSample()))
 }
 
 // mustSkipLateRows reports whether the donors with an old subject get no copies, because no heir can take them. A copy for the
