@@ -17,6 +17,9 @@ func TestMain(m *testing.M) {
 		os.Setenv(nice, "0")
 	}
 	os.Setenv("FORESHADOW_INSTANCES_CONCURRENT_TESTS", "1") // the default depends on the host
+
+	// Agents keep their own setting, because some tests limit their memory.
+	os.Unsetenv("GOGC")
 	testscript.Main(m, map[string]func(){
 		"foreshadow":    func() { os.Exit(cli.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) },
 		"client-pgx":    goClient(pgxClient),
