@@ -25,7 +25,7 @@ func TestRepeatedMigrationFlagIsRefused(t *testing.T) {
 }
 
 // The flag -rewrite updates the manual.
-func TestStatusScreenMatchesTheManual(t *testing.T) {
+func TestDocsShowTheStatusScreen(t *testing.T) {
 	t.Parallel()
 	_, expected, _ := strings.Cut(read(t, "client/testdata/status.test"), "\n")
 	screen := strings.NewReplacer("----\n", "", "VERSION", version).Replace(expected)
