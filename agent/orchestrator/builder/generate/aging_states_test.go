@@ -133,14 +133,19 @@ func TestRealRowIsNotSettledWithAnAmountThatNoColumnOfItShows(t *testing.T) {
 	source := seedtest.NewSource(t, amountsSQL+`;
 		CREATE TABLE lines (id serial PRIMARY KEY, invoice_id int NOT NULL REFERENCES invoices, price numeric NOT NULL);
 		INSERT INTO lines (invoice_id, price) SELECT id, total / 2 FROM invoices, generate_series(1, 2) ORDER BY id;
-		ALTER TABLE invoices DROP total`)
-	growFor90Days(t, source, "later", dataset.Projection{Targets: map[string]int64{
+		ALTER TABLE invoices DROP total;
+		ALTER TABLE payments ALTER amount TYPE money`)
+	report := growFor90Days(t, source, "later", dataset.Projection{Targets: map[string]int64{
 		"public.invoices": 3900, "public.payments": 5650, "public.lines": 7800}})
 
 	source.Expect(t, "later", map[string]string{
 		"paid invoices have the sum of their lines": `SELECT bool_and((SELECT sum(price) FROM lines WHERE invoice_id = i.id) =
-			(SELECT sum(amount) FROM payments WHERE invoice_id = i.id)) FROM invoices i WHERE status = 'paid'`,
+			(SELECT sum(amount)::numeric FROM payments WHERE invoice_id = i.id)) FROM invoices i WHERE status = 'paid'`,
 	})
+	want := "existing rows of public.invoices get no further children, because those of another row would have the wrong amounts"
+	if got := resultsOf(report, "public.payments", fidelity.CheckRule); !slices.Contains(got, want) {
+		t.Errorf("report on the payments = %q, want %q among its notes", got, want)
+	}
 }
 
 // An invoice is paid after 10 to 150 days, which can be longer than the horizon.

@@ -11,6 +11,7 @@ import (
 	"foreshadow/agent/orchestrator/builder/fidelity"
 	"foreshadow/agent/orchestrator/builder/inspect"
 	"foreshadow/sql/quote"
+	"foreshadow/sql/types"
 )
 
 // subject describes the parent that a table's rows are about: the case of an event rather than its clerk.
@@ -152,8 +153,13 @@ func (p *planner) readLateness(ctx context.Context, t *table, s *subject) error 
 	if err == nil {
 		s.hasAmount, err = p.hasAmount(ctx, t)
 	}
-	suitsNoHeir := isTied || s.isBrief && s.hasAmount
-	s.late = !suitsNoHeir
+	s.late = !isTied
+	if s.isBrief && s.hasAmount {
+		s.late = false
+		p.db.Reportf(t, fidelity.CheckRule, "existing rows of %s get no further children, because those of another row "+
+			"would have the wrong amounts", parent.Label())
+	}
+
 	mayRevealRows := s.late && (p.schema.Secured || t.Column(s.Columns[0]).InView)
 	if mayRevealRows {
 		s.late = false
@@ -194,7 +200,9 @@ func (p *planner) hasTiedReference(ctx context.Context, t *table, s *subject) (b
 func (p *planner) hasAmount(ctx context.Context, t *table) (bool, error) {
 	var conditions []string
 	for _, c := range t.Columns {
-		if !c.IsQuantity() || t.InKey(c.Name) || t.reference(c.Name) != nil || c.IsKind || t.namesState(c) {
+		isNumber := c.IsQuantity() || c.Is(types.Money)
+		isCode := t.InKey(c.Name) || t.reference(c.Name) != nil || c.IsKind || c.IsInteger() && t.namesState(c)
+		if !isNumber || isCode {
 			continue
 		}
 		condition := "min(t.{column}) < max(t.{column})"
