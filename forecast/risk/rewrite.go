@@ -182,17 +182,14 @@ func (r *rewriter) replace(u *unit) []*unit {
 		return []*unit{u}
 	}
 	if isScript && obstacleToScript(u, earlier) != "" {
-		safer, obstacle, isScript = nil, obstacleToScript(u, earlier), false
+		safer, obstacle = nil, obstacleToScript(u, earlier)
 	}
 	if note, fires := first(u.step.Notes, func(note string) bool { return strings.HasPrefix(note, firesTriggers) }); fires {
 		safer, obstacle = nil, note
 	}
 
-	var steps []*unit
-	if isScript {
-		replaced := online.Comment("The following script replaces: ", lexer.Fold(u.text, 1000))
-		steps = []*unit{{statement: u.statement, script: append([]string{replaced}, safer...)}}
-	} else if steps = r.generatedUnits(safer); steps == nil {
+	steps := r.saferUnits(u, safer)
+	if steps == nil {
 		if u.duration > r.MaxBlock && u.blocks() {
 			r.keepBlocking(u, obstacle)
 		}
@@ -204,6 +201,25 @@ func (r *rewriter) replace(u *unit) []*unit {
 	r.isImproved = true
 	r.hasBackfill = r.hasBackfill || slices.ContainsFunc(steps, (*unit).isWrite)
 	return steps
+}
+
+// saferUnits is like generatedUnits, but keeps the script for a type change as one unit, which has its own timeouts and guards.
+// The steps for the statement's other subcommands come before or after it.
+func (r *rewriter) saferUnits(u *unit, safer []string) []*unit {
+	begin := slices.IndexFunc(safer, online.IsSessionSetup)
+	if begin < 0 {
+		return r.generatedUnits(safer)
+	}
+
+	end := begin + u.step.scriptLength
+	before := r.generatedUnits(safer[:begin])
+	after := r.generatedUnits(safer[end:])
+	if begin > 0 && before == nil || end < len(safer) && after == nil {
+		return nil
+	}
+	heading := online.Comment("The following script changes the types for: ", lexer.Fold(u.text, 1000))
+	script := &unit{statement: u.statement, script: append([]string{heading}, safer[begin:end]...)}
+	return slices.Concat(before, []*unit{script}, after)
 }
 
 // generatedUnits parses a safer alternative. It returns nil if a part of that is only described in a comment.

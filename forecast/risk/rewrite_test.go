@@ -3,6 +3,7 @@ package risk_test
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -181,19 +182,18 @@ func TestRewriteHasTheSameResultAfterEveryInterruption(t *testing.T) {
 	})
 }
 
+// typeChangeScript matches from the script's first comment to the end of its cleanup script.
+var typeChangeScript = regexp.MustCompile(`(?s)-- This changes.*\n-- \$\$;`)
+
 // describeRewrite abbreviates the script for a type change, and omits empty lines, which would end a test case.
 func describeRewrite(rewrite risk.Rewrite) string {
 	var out strings.Builder
 	for i, part := range rewrite.Parts {
 		fmt.Fprintf(&out, "part %d\n", i+1)
+		backfills := fmt.Sprintf("  [%d backfills]", strings.Count(part, "-- Fill the new columns"))
+		part = typeChangeScript.ReplaceAllString(part, backfills)
 		for step := range strings.SplitSeq(strings.TrimSpace(part), "\n\n") {
-			switch {
-			case !strings.Contains(part, "zzz_wide"):
-				fmt.Fprintln(&out, "  "+strings.ReplaceAll(step, "\n", "\n  "))
-			case strings.Contains(step, "The following script replaces"):
-				heading, _, _ := strings.Cut(step, "-- This changes")
-				fmt.Fprintf(&out, "  %s  [%d backfills]\n", strings.ReplaceAll(heading, "\n", "\n  "), strings.Count(part, "-- Fill the new columns"))
-			}
+			fmt.Fprintln(&out, "  "+strings.ReplaceAll(step, "\n", "\n  "))
 		}
 	}
 	for _, remaining := range rewrite.Remaining {

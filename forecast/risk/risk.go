@@ -209,6 +209,7 @@ type Step struct {
 
 	droppedIndexes []uint32
 	lostIndexes    []lostIndex // dropped indexes that no other index replaces
+	scriptLength   int         // how many consecutive statements of Safer are the script for a type change
 }
 
 // clientEffects returns the effects on relations that clients name. An exclusive lock on an index blocks planning, and therefore

@@ -72,7 +72,9 @@ func (a *alteration) saferType(c *pg.AlterTableCmd, col Column) {
 		return
 	}
 
-	a.step.suggest(splitScript(online.WithCleanup(script.SQL, script.Cleanup))...)
+	statements := splitScript(online.WithCleanup(script.SQL, script.Cleanup))
+	a.step.suggest(statements...)
+	a.step.scriptLength = len(statements)
 	for _, holder := range script.holders {
 		if to.Name == "int8" && !isHidden(holder.Relation) && (holder.Relation != a.r.OID || holder.Name != col.Name) {
 			a.step.note(holder.Label + " references the column, and needs bigint too")
