@@ -96,7 +96,7 @@ func (r *reader) noSingleHistory(names []string, tables []ledger.Table, fitting 
 
 	return sqlerr.New(sqlerr.ObjectNotInState, "--pending needs one history table on the predictive instance that fits "+
 		"the migrations, and found %d for migration tool %s", fitting, r.tool.name).
-		WithHint("%s Name another tool with --tool, or %s", searched, hintAfter)
+		WithHint("%s If all the migrations are new, omit --pending. Otherwise name another tool with --tool, or %s", searched, hintAfter)
 }
 
 // readFittingHistories reads those of the tables that fit the migrations. A table that the login cannot read, or that has
