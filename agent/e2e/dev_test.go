@@ -339,3 +339,15 @@ func TestDevLeavesNoSlot(t *testing.T) {
 		t.Errorf("slots left on the primary: %s, want only foreshadow\n%s", left, out.String())
 	}
 }
+
+func TestDevWithADirectoryNamesTheSlotThatItLeaves(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t)
+	d := startDev(t, "", "--source", pg.DSN("postgres", "postgres"))
+	d.stop(t)
+
+	slot := pg.Query(t, "postgres", "SELECT slot_name FROM pg_replication_slots")[0][0]
+	if want := "SELECT pg_drop_replication_slot('" + slot + "');"; !strings.Contains(d.text(), want) {
+		t.Errorf("output = %s, want %s", d.text(), want)
+	}
+}

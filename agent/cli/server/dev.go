@@ -27,6 +27,7 @@ import (
 	"foreshadow/agent/predict/findings"
 	"foreshadow/agent/predict/production"
 	"foreshadow/cluster/durable"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -123,14 +124,18 @@ func (c devCommand) run(ctx context.Context, t terminal.Streams, version Version
 		return errors.Join(err, a.RemoveSuccessors(context.WithoutCancel(ctx)))
 	}
 
-	if c.DataDir == "" {
-		leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
-		defer cancel()
-		if left := a.DropSlots(leaving); left != nil {
-			remove = func() {}
-			fmt.Fprintf(t.Err, "kept %s, as the primary may still need it: %v\nTo continue, run: foreshadow dev --source ... --data-dir %s\n",
-				dir, left, dir)
-		}
+	if c.DataDir != "" {
+		fmt.Fprintf(t.Err, "The primary retains WAL until you run this command again. If you will not, run this on the primary:\n"+
+			"  SELECT pg_drop_replication_slot(%s);\n", quote.Literal(a.slot))
+		return err
+	}
+
+	leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
+	defer cancel()
+	if left := a.DropSlots(leaving); left != nil {
+		remove = func() {}
+		fmt.Fprintf(t.Err, "kept %s, as the primary may still need it: %v\nTo continue, run: foreshadow dev --source ... --data-dir %s\n",
+			dir, left, dir)
 	}
 	return err
 }
@@ -160,7 +165,7 @@ func (c devCommand) newAgent(ctx context.Context, source, dir string, version Ve
 		return a, err
 	}
 
-	a = runningAgent{dir: dir, passwords: passwords}
+	a = runningAgent{dir: dir, slot: settings.Source.Slot, passwords: passwords}
 	options := agent.Options{Settings: settings, Users: users, History: c.History, Look: devPolicyInterval,
 		Version: string(version), Log: log, IsRestored: c.Dump != "", Production: c.load, KeepsMemo: c.endsAfterTest && c.DataDir != ""}
 	if c.endsAfterTest { // a statement that still runs at the end belongs to an interrupted test

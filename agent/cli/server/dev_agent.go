@@ -25,6 +25,7 @@ import (
 type runningAgent struct {
 	*agent.Agent
 	dir       string
+	slot      string // its replication slot
 	passwords map[string]string
 }
 
