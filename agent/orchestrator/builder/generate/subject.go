@@ -205,11 +205,12 @@ func (p *planner) hasAmount(ctx context.Context, t *table) (bool, error) {
 		if !isNumber || isCode {
 			continue
 		}
-		condition := "min(t.{column}) < max(t.{column})"
+		condition := quote.Fill("min(t.{column}) < max(t.{column})", quote.Fields{"column": c})
 		if c.IsInteger() {
-			condition += " AND (min(t.{column}) < -{max_rating} OR max(t.{column}) > {max_rating})"
+			condition += quote.Fill(" AND (min(t.{column}) < -{max_rating} OR max(t.{column}) > {max_rating})",
+				quote.Fields{"column": c, "max_rating": maxRating})
 		}
-		conditions = append(conditions, quote.Fill(condition, quote.Fields{"column": c, "max_rating": maxRating}))
+		conditions = append(conditions, condition)
 	}
 	if len(conditions) == 0 {
 		return false, nil
