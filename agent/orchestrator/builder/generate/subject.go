@@ -23,7 +23,7 @@ type subject struct {
 	late   bool     // rows arrive for parents that are older than the window, and the copies go to their heirs
 
 	isBrief   bool // rows arrive only while their parent is younger than the window, like payments but unlike orders
-	hasAmount bool // see hasAmount
+	hasAmount bool // see planner.hasAmount
 }
 
 const (
