@@ -16,6 +16,7 @@ import (
 
 // admission decides once per start whether the agent may capture, so that a restored backup leaves the live agent's slots
 // and publications alone. The decision covers all databases, because a backup knows nothing about those created later.
+// An agent that may not capture also runs no policies, and sends neither notices nor audit entries.
 type admission struct {
 	o         *Options
 	databases func() []*Database

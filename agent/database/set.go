@@ -278,6 +278,7 @@ func (ds *Set) Run(ctx context.Context) error {
 }
 
 // update starts the workers of new or reopened databases, and stops those of closed or dropped ones.
+// A new database with the name of a dropped one continues its history.
 func (ds *Set) update(ctx context.Context, parts *errgroup.Group, f *mirror.Found) {
 	for _, name := range f.Open {
 		if _, err := ds.Lookup(name); err == nil {

@@ -24,6 +24,8 @@ import (
 )
 
 // storage returns this agent's prefix in object storage, or nil if none is configured.
+// Each database has PREFIX/=CLUSTER.NAME/=CLUSTER.ID/=DATABASE/, with manifest.json, the segments, and the offloaded
+// past-* files. A checksum precedes the name of each file that the manifest lists.
 func storage(s *config.Settings) (*objectstore.Store, error) {
 	if s.Storage.URL == "" {
 		return nil, nil

@@ -21,7 +21,7 @@ import (
 
 // Extension functions read their configuration tables; for example, PostGIS reads spatial_ref_sys. These are therefore
 // the only tables with rows on the private server. They are loaded into the base, and replaced in place when they
-// change.
+// change. The functions read them without row-level security.
 
 // maxConfiguration is the size in bytes above which a configuration table stays empty. spatial_ref_sys has 7 MB.
 const maxConfiguration = 32 << 20

@@ -144,7 +144,8 @@ type Progress struct {
 func (p Progress) Percent() int64 { return 100 * p.Done / max(p.Total, 1) }
 
 // Rebuild recreates the DuckDB file from the checkpoint and the segments, and returns the LSN that it reaches. The
-// shadow must not be open. The old file is kept under another name. On error, nothing changes.
+// shadow must not be open. The old file is kept under another name. On error, nothing changes, and the next
+// attempt starts over.
 func Rebuild(ctx context.Context, o Options, progress func(Progress)) (history.LSN, error) {
 	m, err := rebuildBeside(ctx, o.withDefaults(), progress)
 	if err != nil {
@@ -159,7 +160,7 @@ func Rebuild(ctx context.Context, o Options, progress func(Progress)) (history.L
 	return m.Place.End, replace(o.Dir, rebuildName)
 }
 
-// TryRebuild is like Rebuild, but discards the new file.
+// TryRebuild is like Rebuild, but discards the new file. It needs the same disk space and memory.
 func TryRebuild(ctx context.Context, o Options, progress func(Progress)) error {
 	if _, err := rebuildBeside(ctx, o.withDefaults(), progress); err != nil {
 		return err

@@ -64,6 +64,7 @@ func (k *runValues) primaryFormats() bool {
 }
 
 // defaultMoney reports whether the session formats money as lc_monetary = C does.
+// POSIX and en_US do so too. Under other locales, a query on money runs in the private server, with its limit on rows.
 func (k *runValues) defaultMoney() bool { return isTrue(k.answer[7]) }
 
 // compute prepares the fold query.

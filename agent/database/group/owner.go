@@ -117,7 +117,8 @@ func (m *Member) latestClaim(own Report, peers []Peer) Claim {
 	return c
 }
 
-// assess returns the owner, which remains until it leaves the cluster or the group, or else the best candidate.
+// assess returns the owner, which remains until it leaves the cluster or the group, or else the best candidate,
+// which is one with a history if possible.
 func (m *Member) assess() standing {
 	cluster, own, peers := m.o.Cluster(), m.Report(), m.o.Peers()
 	c := m.latestClaim(own, peers)

@@ -12,6 +12,11 @@ type Budget struct {
 }
 
 // Divide returns the budget for a total limit and a limit of DuckDB. Either may be 0 for its default.
+//
+// The defaults do not suit every schema. A table normally takes at least 256 kB, and one of 1,600 columns needs 420 MB
+// of Shadow. Thousands of consecutive values just under 64 kB need a Total of 4 GB for each such column, and a query
+// that reads larger values can need their whole size. If memory runs out, all of the agent's processes are killed
+// together, unless systemd has OOMPolicy=continue or the kubelet has singleProcessOOMKill.
 func Divide(total, shadow int64) Budget {
 	total = cmp.Or(total, 4*max(shadow, 1<<30))
 	shadow = cmp.Or(shadow, total/4)

@@ -21,6 +21,8 @@ var catalogTemplate string
 var catalogSQL = catalog.ExpandWithheld(catalogTemplate, "p.pubname = ANY ($2::text[])")
 
 // WithheldReason explains why a table with Withheld is not captured.
+// Materialized views on such a table are withheld too. A table that leaves the publication is published again in full,
+// as when its entry is replaced in two transactions, or a listed column is dropped with CASCADE.
 const WithheldReason = "a column list or row filter in the agent's publication withholds some of its data"
 
 // Table is the catalog's description of a table or materialized view.

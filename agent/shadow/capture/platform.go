@@ -11,8 +11,14 @@ import (
 )
 
 // platform is a managed service or a cluster manager. Settings are changed in its console or manifest instead of by ALTER
-// SYSTEM. The administrators of a service are members of a role instead of superusers;
-// docs/operate/managed.md has the sources.
+// SYSTEM. The administrators of a service are members of a role instead of superusers. They can create event triggers
+// on RDS and Cloud SQL; for Azure, that is not confirmed. The sources are in docs/operate/managed.md and these pages:
+//
+//   - https://docs.aws.amazon.com/AmazonRDS/latest/UserGuide/PostgreSQL.Concepts.General.FeatureSupport.LogicalReplication.html
+//   - https://docs.aws.amazon.com/AmazonRDS/latest/AuroraUserGuide/AuroraPostgreSQL.Replication.Logical.Configure.html
+//   - https://cloud.google.com/sql/docs/postgres/replication/configure-logical-replication
+//   - https://cloud.google.com/sql/docs/postgres/users
+//   - https://learn.microsoft.com/en-us/azure/postgresql/flexible-server/concepts-logical
 type platform struct {
 	Name     string
 	Console  string            // where settings are changed; empty for patronictl
