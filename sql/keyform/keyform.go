@@ -145,7 +145,8 @@ const uuidLength = 36
 
 var uuidAtEnd = regexp.MustCompile(`(?i)[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
-// inferUUID takes the version that most keys have. See RFC 9562 for the layout.
+// inferUUID takes the version that most keys have. See RFC 9562 for the layout. The times in versions 1 and 6 are not
+// recognized.
 func inferUUID(s Sample) Form {
 	form := Form{Kind: UUID, IsUpper: true}
 	versions := map[string]int{}

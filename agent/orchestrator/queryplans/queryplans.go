@@ -31,7 +31,8 @@ type Examiner struct {
 }
 
 // PlanChanges compares the query plans of a source's statements today and at the horizon of a plan-only instance,
-// ordered by added cost, highest first. The result includes statements that are unchanged or cannot be planned.
+// ordered by added cost, highest first. The result includes statements that are unchanged or cannot be planned. Plans are
+// compared only on some days, so one that comes and goes between two of them is missed.
 func (e *Examiner) PlanChanges(ctx context.Context, of, name string) ([]planonly.Change, error) {
 	return examinePlans(ctx, e, of, name, (*planonly.Server).Changes)
 }

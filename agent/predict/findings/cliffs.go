@@ -9,7 +9,8 @@ import (
 	"foreshadow/sql/statement"
 )
 
-// Plans is the result of planning the primary's statements on an approved instance.
+// Plans is the result of planning the primary's statements on an approved instance. It lacks the rare values that the
+// last ANALYZE missed, and does not show whether the application prepares a statement.
 type Plans struct {
 	Instance string // empty if there is none
 	WhatIf   bool   // its row counts override the forecast

@@ -48,7 +48,8 @@ func (p *partitions) Locks() []string {
 }
 
 // PartitionOutlook describes the time partitions that keep a table as far ahead after a period as it is now. key is
-// schema.table.column. The result is empty if there is no such table.
+// schema.table.column. The result is empty if there is no such table, and has at most 3,000 partitions. pg_partman is
+// recognized by the name of its template table, so a table with a custom template counts as any other table.
 func PartitionOutlook(ctx context.Context, db *conninfo.Reader, key string, period time.Duration) (forecast.PartitionOutlook, error) {
 	found, err := query[partitions](ctx, db, script("excluded", "partitions"), key, true, 1, 0, period.Seconds())
 	if err != nil || len(found) == 0 {

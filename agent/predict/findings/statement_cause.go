@@ -78,7 +78,8 @@ func (s *busyStatement) searchKeys(relation int) (columns, functions []string) {
 	return columns, functions
 }
 
-// readMainTable returns the largest table that a statement scans, or else its largest relation.
+// readMainTable returns the largest table that a statement scans, or else its largest relation. The counters alone give no
+// cause for a statement on a view, a function or a partitioned table.
 func readMainTable(ctx context.Context, f *finder, s *busyStatement) (usedTable, error) {
 	best := usedTable{Object: "statement"}
 	for i, r := range s.parsed.Relations {

@@ -8,7 +8,8 @@ import (
 )
 
 // subtransactionReads counts the lookups in pg_subtrans that missed its cache. Queries need such lookups while a
-// snapshot cannot list all subtransactions, and miss the cache if a transaction is also old.
+// snapshot cannot list all subtransactions, and miss the cache if a transaction is also old. The count is an average since
+// the last reset, so a recent burst can be missed.
 type subtransactionReads struct {
 	subject
 	Cache          string // its name in pg_stat_slru

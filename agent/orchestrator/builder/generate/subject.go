@@ -14,7 +14,8 @@ import (
 	"foreshadow/sql/types"
 )
 
-// subject describes the parent that a table's rows are about: the case of an event rather than its clerk.
+// subject describes the parent that a table's rows are about: the case of an event rather than its clerk. Only that
+// parent's existing rows gain late children, and not through a polymorphic reference with several types or text keys.
 type subject struct {
 	*foreignKey
 	kind   string   // SQL for the kind of row t

@@ -14,7 +14,8 @@ import (
 )
 
 // counter is a column from which the application takes the numbers of one parent's rows, such as those of a project's
-// issues. Its holder is that parent, or a table with one row for each parent and possibly for each kind of number.
+// issues. Its holder is that parent, or a table with one row for each parent and possibly for each kind of number. A missing
+// row of the holder is not created.
 type counter struct {
 	table  *dataset.Table
 	number *dataset.Column

@@ -98,7 +98,7 @@ func (a *addedPartitions) insertInto(post []restore.Entry) []restore.Entry {
 	return slices.Insert(post, position, a.entries...)
 }
 
-// retention drops the partitions that will have expired at the horizon.
+// retention drops the partitions that will have expired at the horizon, even if pg_partman would only detach them.
 type retention struct {
 	db     *dataset.Session
 	schema *dataset.Schema

@@ -111,7 +111,8 @@ func (s *storage) orderColumns(t *dataset.Table) []string {
 }
 
 // sort restores the primary's physical row order, where the store could not provide it. Planner costs and the pages
-// read by a range scan depend on it.
+// read by a range scan depend on it. If no unmasked column of a large table follows that order, the same seed can give other
+// rows.
 func (s *storage) sort(ctx context.Context) error {
 	return s.db.RunParallel(ctx, len(s.schema.Tables), func(ctx context.Context, db *dataset.Session, i int) error {
 		t := s.schema.Tables[i]
