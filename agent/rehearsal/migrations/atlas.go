@@ -6,15 +6,16 @@ import (
 )
 
 var atlas = &tool{
-	name:          "atlas",
-	rule:          "it runs each file in one transaction, unless the file says atlas:txmode none",
-	marks:         func(f *file) bool { return f.base() == "atlas.sum" },
-	identify:      identifyAtlas,
-	compare:       byName,
-	parse:         parseAtlas,
-	write:         oneFile("%s_safer.sql", "-- atlas:txmode none\n", "\n%s\n"),
-	resumesAtStep: true,
-	howToRunAlone: "begin the file with -- atlas:txmode none and an empty line",
+	name:              "atlas",
+	rule:              "it runs each file in one transaction, unless the file says atlas:txmode none",
+	marks:             func(f *file) bool { return f.base() == "atlas.sum" },
+	identify:          identifyAtlas,
+	compare:           byName,
+	parse:             parseAtlas,
+	write:             oneFile("%s_safer.sql", "-- atlas:txmode none\n", "\n%s\n"),
+	resumesAtStep:     true,
+	recordsStatements: true,
+	howToRunAlone:     "begin the file with -- atlas:txmode none and an empty line",
 }
 
 var (

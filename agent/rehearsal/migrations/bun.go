@@ -1,28 +1,29 @@
 package migrations
 
-import (
-	"regexp"
-	"strings"
-)
+import "regexp"
 
 var bun = &tool{
 	name: "bun",
 	rule: "it sends each part of a file as one query, and runs a file named .tx.up.sql in one transaction",
 	marks: func(f *file) bool {
-		return strings.HasSuffix(f.path, bunTransactional) || bunSplit.MatchString(f.content)
+		return bunTransactional.MatchString(f.path) || bunSplit.MatchString(f.content)
 	},
 	layout:        recursive,
 	identify:      identifyGolangMigrate,
 	compare:       byVersion,
 	parse:         parseBun,
+	clearFailure:  "delete the failed migration from bun_migrations, unless the migrator has WithMarkAppliedOnSuccess",
+	downFile:      dotDownFile,
+	howToUndo:     "add a file of the same version whose name ends in .down.sql",
 	write:         oneFile("%s_safer.up.sql", "", "%s\n--bun:split\n"),
 	howToRunAlone: "remove .tx from the file's name, and write --bun:split around the statement",
 }
 
-const bunTransactional = ".tx.up.sql"
-
-var bunSplit = regexp.MustCompile(`(?m)^--bun:split\r?$`)
+var (
+	bunTransactional = regexp.MustCompile(`\.tx\.(up|down)\.sql$`)
+	bunSplit         = regexp.MustCompile(`(?m)^--bun:split\r?$`)
+)
 
 func parseBun(_ *reader, m *migration, text string) ([]unit, error) {
-	return []unit{{queries: bunSplit.Split(text, -1), transaction: strings.HasSuffix(m.path, bunTransactional)}}, nil
+	return []unit{{queries: bunSplit.Split(text, -1), transaction: bunTransactional.MatchString(m.path)}}, nil
 }

@@ -16,6 +16,8 @@ var dbmate = &tool{
 	hasTextKeys:   true,
 	parse:         parseDbmate,
 	afterCommit:   reportsError,
+	downSection:   dbmateDown,
+	howToUndo:     "add a section that begins with -- migrate:down",
 	write:         fileForEachStep("%s_safer.sql", "-- migrate:up transaction:false\n%s\n\n-- migrate:down\n"),
 	resumesAtStep: true,
 	howToRunAlone: "put it into a separate file that begins with -- migrate:up transaction:false",
@@ -36,7 +38,7 @@ func identifyDbmate(f *file) *migration {
 	return &migration{key: match[1], version: parseVersion(match[1])}
 }
 
-// parseDbmate returns the up section. dbmate accepts several, but then fails to record the file's version twice.
+// parseDbmate returns the up or the down section. dbmate accepts several of each, but then fails to record the file's version twice.
 func parseDbmate(r *reader, m *migration, text string) ([]unit, error) {
 	markers := dbmateMarker.FindAllStringSubmatchIndex(text, -1)
 	direction := func(marker []int) string { return text[marker[2]:marker[3]] }
@@ -51,14 +53,19 @@ func parseDbmate(r *reader, m *migration, text string) ([]unit, error) {
 			"Write the lines -- migrate:up and -- migrate:down, in lower case and without indentation.")
 	}
 
-	up := markers[0]
-	head := text[:up[0]]
+	marker := markers[0]
+	head := text[:marker[0]]
 	if strings.TrimSpace(lineComments.ReplaceAllString(head, "")) != "" {
 		return nil, refuse(m.at(text, 0), "a statement precedes the up section of the migration",
 			"Move it into that section. Only comments that begin with -- may precede it.")
 	}
 
-	isBare := slices.Contains(strings.Fields(text[up[3]:up[1]]), "transaction:false")
-	return []unit{{queries: []string{text[up[0]:end]}, line: strings.Count(head, "\n"), commented: head,
+	if m.isDown {
+		marker = markers[1]
+		end = len(text)
+		head = ""
+	}
+	isBare := slices.Contains(strings.Fields(text[marker[3]:marker[1]]), "transaction:false")
+	return []unit{{queries: []string{text[marker[0]:end]}, line: strings.Count(text[:marker[0]], "\n"), commented: head,
 		transaction: !isBare, forbidsTransaction: isBare}}, nil
 }

@@ -19,6 +19,8 @@ var diesel = &tool{
 	history:       "__diesel_schema_migrations",
 	hasTextKeys:   true,
 	parse:         parseDiesel,
+	downFile:      nestedDownFile,
+	howToUndo:     "add down.sql beside it",
 	write:         writeDiesel,
 	resumesAtStep: true,
 	howToRunAlone: "put it into a separate migration, with run_in_transaction = false in metadata.toml",
@@ -33,7 +35,9 @@ func identifyDiesel(f *file) *migration {
 }
 
 func parseDiesel(r *reader, m *migration, text string) ([]unit, error) {
-	if !hasStatement(text) {
+	if !hasStatement(text) && m.isDown {
+		r.remark("%s has no statement, so Diesel fails to revert the migration; SELECT 1 prevents that", m.name)
+	} else if !hasStatement(text) {
 		return nil, refuse(m.path, "Diesel fails on a migration without a statement", "Remove it, or add SELECT 1.")
 	}
 

@@ -23,6 +23,10 @@ var (
 	numberedDown = regexp.MustCompile(`(?i)^(\d+)[_-]down\.sql$`)
 	flywayUndo   = regexp.MustCompile(`^U(\d[\d._]*?)__`)
 
+	// dotDownFile and nestedDownFile match the names of the down files that several tools run.
+	dotDownFile    = regexp.MustCompile(`\.down\.sql$`)
+	nestedDownFile = regexp.MustCompile(`^down\.sql$`)
+
 	// bareDown needs any other SQL file in its directory.
 	bareDown = regexp.MustCompile(`(?i)^` + downWords + `\.sql$`)
 )

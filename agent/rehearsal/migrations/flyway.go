@@ -30,6 +30,9 @@ var flyway = &tool{
 	parse:            func(r *reader, m *migration, text string) ([]unit, error) { return r.parseFlyway(m.file, text) },
 	surround:         addFlywayCallbacks,
 	afterCommit:      beginsAgain,
+	clearFailure:     "run flyway repair",
+	downFile:         flywayUndo,
+	howToUndo:        "add a file of the same version whose name begins with U",
 	write:            writeFlyway,
 	howToRunAlone:    "put it into a separate file, with executeInTransaction=false in its .conf file",
 }

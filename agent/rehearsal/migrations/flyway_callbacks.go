@@ -77,6 +77,7 @@ func (s *flywaySession) addMigration(m unit) {
 	group := slices.Concat(s.callbacks["beforeEachMigrate"], []unit{m}, s.callbacks["afterEachMigrate"])
 	for i, u := range group {
 		u.transaction = m.transaction
+		u.beginsMigration = i == 0
 		u.isContinued = i < len(group)-1
 		s.units = append(s.units, u)
 	}

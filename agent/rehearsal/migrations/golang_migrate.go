@@ -18,6 +18,9 @@ var golangMigrate = &tool{
 	parse: func(_ *reader, _ *migration, text string) ([]unit, error) {
 		return []unit{{queries: []string{text}}}, nil
 	},
+	clearFailure:  "run migrate force with the version of the last migration that succeeded",
+	downFile:      dotDownFile,
+	howToUndo:     "add a file of the same version whose name ends in .down.sql",
 	write:         fileForEachStep("%s_safer.up.sql", "%s\n"),
 	resumesAtStep: true,
 	howToRunAlone: "put it into a separate file",

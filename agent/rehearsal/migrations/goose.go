@@ -15,6 +15,8 @@ var goose = &tool{
 	outOfOrderOption: "-allow-missing",
 	parse:            parseGoose,
 	usesPool:         true,
+	downSection:      gooseDown,
+	howToUndo:        "add a section that begins with -- +goose Down",
 	write:            oneFile("%s_safer.sql", "-- +goose NO TRANSACTION\n-- +goose Up\n", gooseStep),
 	howToRunAlone:    "add -- +goose NO TRANSACTION, and keep the statement apart from others",
 }
@@ -44,14 +46,18 @@ func identifyGoose(f *file) *migration {
 // gooseParser splits a file by lines, as goose does. The parser of goose itself is an internal package.
 type gooseParser struct {
 	unit
+	wanted  string // the section whose queries are collected
 	section string // empty, up or down
 	inBlock bool   // between StatementBegin and StatementEnd
 	query   strings.Builder
 }
 
-func parseGoose(_ *reader, m *migration, text string) ([]unit, error) {
+func parseGoose(r *reader, m *migration, text string) ([]unit, error) {
 	const hint = "Correct the file as the documentation of goose describes."
-	p := &gooseParser{}
+	p := &gooseParser{wanted: "up"}
+	if m.isDown {
+		p.wanted = "down"
+	}
 	offset := 0
 	for line := range strings.Lines(text) {
 		if problem := p.readLine(strings.TrimSuffix(strings.TrimSuffix(line, "\n"), "\r")); problem == gooseSubstitutes {
@@ -73,7 +79,7 @@ func parseGoose(_ *reader, m *migration, text string) ([]unit, error) {
 	}
 
 	p.transaction = !p.forbidsTransaction
-	p.commented = text
+	p.commented, p.line = r.sectionOf(m, text)
 	return []unit{p.unit}, nil
 }
 
@@ -86,7 +92,7 @@ func (p *gooseParser) readLine(line string) (problem string) {
 	switch {
 	case isComment && strings.Contains(line, "+goose"):
 		return p.readAnnotation(line)
-	case p.section == "down", !p.hasQuery() && (isComment || trimmed == ""):
+	case p.section != "" && p.section != p.wanted, !p.hasQuery() && (isComment || trimmed == ""):
 		return ""
 	case p.section == "":
 		return "a statement precedes the up section of the migration"
@@ -119,7 +125,7 @@ func (p *gooseParser) readAnnotation(line string) (problem string) {
 		p.endQuery()
 	case annotation == "no transaction":
 		p.forbidsTransaction = true
-	case annotation == "envsub on" && p.section != "down":
+	case annotation == "envsub on" && (p.section != "down" || p.wanted == "down"):
 		return gooseSubstitutes
 	case annotation != "envsub on" && annotation != "envsub off":
 		return "this annotation is unknown or misplaced; goose needs one Up first, and then at most one Down"

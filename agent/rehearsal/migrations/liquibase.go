@@ -24,6 +24,8 @@ var liquibase = &tool{
 	readsBOM:      true,
 	parse:         parseChangeset,
 	afterCommit:   beginsAgain,
+	clearFailure:  "run liquibase release-locks if Liquibase could not release its lock",
+	howToUndo:     "add lines that begin with --rollback to the changeset",
 	write:         writeLiquibase,
 	resumesAtStep: true,
 	howToRunAlone: "put it into a separate changeset with runInTransaction:false",
@@ -35,6 +37,7 @@ type changeset struct {
 	line       int               // the number of lines that precede it
 	sql        string            // without the directives, and with the values of properties
 	attributes map[string]string // by their names in lower case
+	rollback   *changeset        // nil if it has none
 }
 
 func (c *changeset) isEnabled(attribute string, byDefault bool) bool {
@@ -49,7 +52,8 @@ var (
 	propertyLine     = regexp.MustCompile(`(?i)^\s*--\s*property\s+name:\s*(\S+)\s+value:\s*("[^"]*"|\S+)(.*)`)
 	preconditionLine = regexp.MustCompile(`(?i)^\s*--\s*precondition(s|-)`)
 	validChecksum    = regexp.MustCompile(`(?i)^--\s*validCheckSum:? (.*)`)
-	omittedLine      = regexp.MustCompile(`(?i)^--\s*comment:? |^\s*--\s*rollback `)
+	omittedLine      = regexp.MustCompile(`(?i)^--\s*comment:? `)
+	rollbackLine     = regexp.MustCompile(`(?i)^\s*--\s*rollback (.*)`)
 	rollbackBlock    = regexp.MustCompile(`(?i)^\s*/\*\s*liquibase\s*rollback\s*$`)
 	// otherDirective matches the directives that are not supported, and those that Liquibase rejects as misspelled.
 	otherDirective = regexp.MustCompile(`(?i)^\s*--\s*(changeset|property\s.*:.*:|ignore(Lines)?:|` +
@@ -110,7 +114,11 @@ func (r *reader) splitChangesets(f *file) (all []*migration, err error) {
 
 		switch {
 		case inRollback || rollbackBlock.MatchString(line):
-			inRollback = !strings.HasSuffix(strings.TrimSpace(line), "*/")
+			sql, isLast := strings.CutSuffix(strings.TrimSpace(line), "*/")
+			if inRollback && current != nil {
+				current.changeset.addRollback(i, r.expandProperties(sql))
+			}
+			inRollback = !isLast
 		case name != nil:
 			closeChangeset()
 			id := r.expandProperties(strings.Trim(name[1], `"`) + ":" + strings.Trim(name[2], `"`))
@@ -123,6 +131,8 @@ func (r *reader) splitChangesets(f *file) (all []*migration, err error) {
 		case current == nil && hasStatement(strings.Join(lines[:i+1], "\n")):
 			r.assume("the statements before the first changeset of %s are not meant to run; Liquibase ignores them", f.relative)
 		case current == nil || omittedLine.MatchString(line):
+		case rollbackLine.MatchString(line):
+			current.changeset.addRollback(i, r.expandProperties(rollbackLine.FindStringSubmatch(line)[1]))
 		case preconditionLine.MatchString(line):
 			current.assumption = "the preconditions of " + current.name + " hold; they were not evaluated"
 		case checksum != nil:
@@ -185,6 +195,9 @@ func forPostgres(dbms string) bool {
 }
 
 func parseChangeset(r *reader, m *migration, _ string) ([]unit, error) {
+	if m.isDown {
+		return parseLiquibaseRollback(m)
+	}
 	c := m.changeset
 	place := fmt.Sprintf("%s:%d", m.path, c.line+1)
 	filters := c.attributes["context"] + c.attributes["contextfilter"] + c.attributes["labels"]

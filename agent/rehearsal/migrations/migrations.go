@@ -3,7 +3,8 @@
 //
 // A tool selects and orders the files (tools.go, selection.go), its history table decides which of them are pending
 // (history.go, pending.go), and each of those is parsed into the queries that the tool would send. The script has explicit
-// transactions wherever the tool or a query with several statements has one (script.go).
+// transactions wherever the tool or a query with several statements has one (script.go). Down migrations take the same
+// path, in reverse order (rollback.go).
 //
 // What the files do not show is handled in one of three ways:
 //
@@ -49,6 +50,7 @@ type Options struct {
 	After        string // skip this migration and all earlier ones
 	Pending      bool   // skip the migrations that the instance has
 	OutOfOrder   bool   // accept a pending migration that precedes an applied one
+	Rollback     bool   // also plan the down migrations
 	Transactions Transactions
 	Instance     Instance
 	Piped        *string // the content of Path, if Precheck has consumed it
@@ -81,9 +83,22 @@ type Plan struct {
 	// HasTransactions is set if Script states its transactions. Otherwise, it is one file that belongs to no tool.
 	HasTransactions bool
 
+	// Resumes lists the lines of Script, from 1 and ascending, at which a second run continues after a failure, because
+	// the tool has recorded everything before them as applied. No earlier statement ends in such a line.
+	Resumes []int
+	// SessionSetup holds the statements that the tool sends at the start of every run. Script begins with them.
+	SessionSetup string
+	// ClearFailure says, as a clause, what must precede a second run after a failure outside a transaction. It may be empty.
+	ClearFailure string
+
+	// Rollback undoes the migrations, if Options.Rollback is set. Its Script states its transactions, and is empty if the
+	// down migrations have no statement.
+	Rollback *Plan
+
 	tool        *tool
 	units       []unit
-	lastVersion string // of the last migration, as it is written
+	lastVersion string  // of the last migration, as it is written
+	origin      *reader // in the state in which it wrote the plan
 }
 
 // migration is a file, or a changeset of Liquibase.
@@ -99,6 +114,7 @@ type migration struct {
 	changeset   *changeset // only for Liquibase
 	refusal     error      // is returned if the migration is selected
 	assumption  string     // is stated if the migration is selected
+	isDown      bool       // its down section runs, or the file is a down migration
 	isIgnored   bool       // it looks like a migration, but the tool does not run it
 	isMisnamed  bool       // the tool rejects it because of its name
 }
@@ -115,6 +131,7 @@ type unit struct {
 	forbidsTransaction bool // the file asks the tool not to begin one
 	isPipeline         bool // the statements of a query share a transaction, which is not a transaction block
 	isContinued        bool // the next unit runs in the same transaction
+	beginsMigration    bool // the tool has recorded the earlier migrations
 }
 
 // reader holds the state of one call of Read.
@@ -123,6 +140,7 @@ type reader struct {
 	plan      *Plan
 	tool      *tool
 	files     []*file
+	selected  []*migration      // those that the plan runs
 	isSingle  bool              // Path is a file
 	changelog string            // that of Liquibase, if the user has named it instead of its directory
 	root      string            // the directory that the tool reads
@@ -138,6 +156,7 @@ type reader struct {
 	historySchema string // the one that the tool or its settings name
 	searchSchema  string // the one that the tool puts first in the search path
 
+	isRollback        bool // the plan runs down migrations
 	isGuess           bool // only the names of the files suggest the tool
 	isFallback        bool // the files are read as plain ones, because the tool that they suggest would fail
 	lacksHistory      bool // the instance has no table with the name of the tool's history
@@ -182,6 +201,13 @@ func (r *reader) read() (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, p := range plans {
+		if r.Rollback {
+			if p.Rollback, err = p.origin.planRollback(); err != nil {
+				return nil, err
+			}
+		}
+	}
 	plans[0].Alternatives = plans[1:]
 	return plans[0], nil
 }
@@ -204,6 +230,8 @@ func (r *reader) chooseMigrations() ([]*migration, error) {
 
 // writePlan parses the migrations in the current reading, and writes their script.
 func (r *reader) writePlan(selected []*migration) (err error) {
+	r.selected = selected
+	r.plan.origin = new(*r)
 	if r.plan.units, err = r.parseAll(selected); err != nil {
 		return err
 	}
@@ -226,16 +254,18 @@ func (r *reader) parseAll(selected []*migration) (units []unit, err error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, u := range parsed {
+		for i, u := range parsed {
 			u.source = m.file
+			u.beginsMigration = i == 0
 			units = append(units, u)
 		}
 	}
 
-	if r.searchSchema != "" && r.tool != flyway && len(units) > 0 { // Flyway sets it again after each migration
+	surrounds := r.tool.surround != nil && !r.isRollback
+	if r.searchSchema != "" && !surrounds && len(units) > 0 { // Flyway sets it again after each migration
 		units = slices.Insert(units, 0, unit{source: units[0].source, queries: []string{setSearchPath(r.searchSchema)}})
 	}
-	if r.tool.surround != nil {
+	if surrounds {
 		return r.tool.surround(r, units)
 	}
 	return units, nil

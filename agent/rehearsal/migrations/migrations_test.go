@@ -1,6 +1,7 @@
 package migrations
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -39,6 +40,7 @@ func (h histories) History(_ string, table ledger.Table) ([]ledger.Entry, error)
 // TestDirectories runs the files in testdata. The input of a command has files as in txtar, except that a name follows
 // "==". The lines before the first file describe history entries: table, key, name, checksum, and "earlier" or "failed",
 // separated by "|". The command read prints the script, and safer prints the files for the script in the file "safer".
+// resumes prints the script in the parts at which a run can begin, and rollback prints that of the down migrations.
 func TestDirectories(t *testing.T) {
 	t.Parallel()
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
@@ -53,8 +55,13 @@ func TestDirectories(t *testing.T) {
 				e := sqlerr.From(err)
 				return strings.ReplaceAll(strings.TrimSpace(e.Code+" "+e.Message+"\n"+e.Hint), dir, "db")
 			}
-			if d.Cmd == "safer" {
+			switch d.Cmd {
+			case "safer":
 				return describeSafer(plan, safer)
+			case "resumes":
+				return describeResumes(plan)
+			case "rollback":
+				return strings.ReplaceAll(describeRollback(plan), dir, "db")
 			}
 			return strings.ReplaceAll(describe(plan, d.HasArg("remarks")), dir, "db")
 		})
@@ -88,7 +95,8 @@ func writeDirectory(t *testing.T, dir string, d *datadriven.TestData) (o Options
 			Earlier: fields[4] == "earlier", Failed: fields[4] == "failed"})
 	}
 
-	o = Options{Instance: instance, Pending: d.HasArg("pending"), OutOfOrder: d.HasArg("out-of-order")}
+	o = Options{Instance: instance, Pending: d.HasArg("pending"), OutOfOrder: d.HasArg("out-of-order"),
+		Rollback: d.Cmd == "rollback"}
 	var transactions string
 	d.MaybeScanArgs(t, "path", &o.Path)
 	d.MaybeScanArgs(t, "tool", &o.Tool)
@@ -138,6 +146,34 @@ func describe(plan *Plan, withRemarks bool) string {
 		lines = append(lines, "if "+other.Reading+": "+script)
 	}
 	return strings.Join(lines, "\n")
+}
+
+func describeResumes(plan *Plan) string {
+	lines := strings.SplitAfter(plan.Script, "\n")
+	var parts []string
+	from := 1
+	for _, to := range append(plan.Resumes, len(lines)+1) {
+		parts = append(parts, describe(&Plan{Tool: plan.Tool, Script: strings.Join(lines[from-1:to-1], "")}, false))
+		from = to
+	}
+	if plan.SessionSetup != "" {
+		parts = append(parts, describe(&Plan{Tool: "setup", Script: plan.SessionSetup}, false))
+	}
+	return strings.TrimSpace(strings.Join(parts, "\n") + "\n" + plan.ClearFailure)
+}
+
+// describeRollback adds the places of the statements that drop something.
+func describeRollback(plan *Plan) string {
+	text := describe(plan.Rollback, true)
+	for _, p := range splitQuery(plan.Rollback.Script) {
+		if strings.HasPrefix(p.statement, "DROP") {
+			text += fmt.Sprint("\n", plan.Rollback.Find(p.statement))
+		}
+	}
+	for _, other := range plan.Alternatives {
+		text += "\nalternative " + describe(other.Rollback, false)
+	}
+	return text
 }
 
 func describeSafer(plan *Plan, script string) string {

@@ -23,6 +23,8 @@ var nodePgMigrate = &tool{
 	outOfOrderOption: "--no-check-order",
 	upMarker:         nodeUpMarker,
 	parse:            parseNodePgMigrate,
+	downSection:      nodeDownMarker,
+	howToUndo:        "add a section that begins with -- Down Migration",
 	howToRunAlone:    "use a JavaScript migration that calls pgm.noTransaction()",
 }
 
@@ -46,10 +48,16 @@ func identifyNodePgMigrate(f *file) *migration {
 	return m
 }
 
-// parseNodePgMigrate returns the up section, which may follow the down section. Without markers, it is the whole file.
+// parseNodePgMigrate returns one of the sections, which may have either order. Without markers, the whole file runs forward.
 func parseNodePgMigrate(_ *reader, m *migration, text string) ([]unit, error) {
 	up := nodeUpMarker.FindStringIndex(text)
 	down := nodeDownMarker.FindStringIndex(text)
+	if m.isDown {
+		if up != nil && up[0] > down[0] {
+			text = text[:up[0]]
+		}
+		return []unit{{queries: []string{text[down[0]:]}, line: strings.Count(text[:down[0]], "\n")}}, nil
+	}
 	if up == nil && down != nil && hasStatement(text[down[0]:]) {
 		return nil, refuse(m.at(text, down[1]), "node-pg-migrate would run this down section too",
 			"Begin the file with the line -- Up Migration.")

@@ -22,6 +22,8 @@ var plain = &tool{
 	readsBOM:        true,
 	acceptsCopyData: true,
 	parse:           parsePlain,
+	downFile:        sqlExtension,
+	howToUndo:       "add a file beside it whose name ends in .down.sql instead of .sql",
 }
 
 // identifyPlain returns the keys under which any tool might have recorded a file.

@@ -36,6 +36,9 @@ var prisma = &tool{
 	hasTextKeys:   true,
 	verify:        verifyPrisma,
 	parse:         parsePrisma,
+	clearFailure:  "run prisma migrate resolve --rolled-back with the name of the failed migration",
+	downFile:      nestedDownFile,
+	howToUndo:     "write down.sql beside it with prisma migrate diff",
 	write:         fileForEachStep("%s_safer/migration.sql", "%s\n"),
 	resumesAtStep: true,
 	howToRunAlone: "put it into a separate migration",
@@ -105,7 +108,7 @@ var (
 func parsePrisma(r *reader, m *migration, text string) ([]unit, error) {
 	u := unit{queries: []string{text}}
 	pieces := slices.DeleteFunc(splitQuery(text), piece.isEmpty)
-	if r.reading.release != prismaThatSplits || len(pieces) < 2 {
+	if r.reading.release != prismaThatSplits || len(pieces) < 2 || m.isDown { // prisma db execute does not split a file
 		return []unit{u}, nil
 	}
 

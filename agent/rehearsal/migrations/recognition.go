@@ -28,6 +28,7 @@ func (r *reader) chooseTool() (err error) {
 
 	r.plan.tool = r.tool
 	r.plan.Tool = r.tool.name
+	r.plan.ClearFailure = r.tool.clearFailure
 	rule := r.tool.rule
 	if r.Transactions != AsTool {
 		rule = "its transactions are replaced by those that the options of the test ask for"

@@ -22,6 +22,9 @@ type scriptWriter struct {
 	out      strings.Builder
 	block    block
 	isNeeded bool // the tool wants a transaction, which begins with the next statement
+
+	isAtStart bool  // a run of the tool can begin with the next statement
+	starts    []int // the offsets of such statements
 }
 
 // writeScript checks the units, and joins them into the plan's script.
@@ -31,25 +34,52 @@ func (r *reader) writeScript() error {
 		if err := r.checkUnit(units[i]); err != nil {
 			return err
 		}
+		if r.isRollback {
+			continue
+		}
 		if err := r.handleDownSection(&units[i]); err != nil {
 			return err
 		}
 	}
-	if r.tool == plain && len(units) == 1 && !units[0].forbidsTransaction {
+	if r.tool == plain && len(units) == 1 && !units[0].forbidsTransaction && !r.isRollback {
 		r.plan.Script = strings.TrimSpace(units[0].queries[0]) // the agent applies the same rule
 		return nil
 	}
 
 	w := &scriptWriter{reader: r}
-	isShared := r.Transactions == Single || r.Transactions == AsTool && r.reading.sharesCommit
+	if err := w.writeUnits(units); err != nil {
+		return err
+	}
+	r.plan.Script = w.out.String()
+	r.plan.HasTransactions = true
+	r.plan.Resumes = w.resumeLines()
+	r.plan.SessionSetup = sessionSetup(units)
+
+	// A plain file may mark an omitted step.
+	isEmpty := r.tool != plain && countStatements(splitQuery(r.plan.Script)) == 0
+	if r.isRollback {
+		isEmpty = len(w.starts) == 0
+	} else if isEmpty {
+		r.assume("%s is meant to be empty; %s would run no statement of it", units[len(units)-1].source.relative, r.tool.name)
+	}
+	if isEmpty {
+		r.plan.Script = ""
+		r.plan.AllApplied = true
+		r.plan.IsEmpty = true
+	}
+	return nil
+}
+
+func (w *scriptWriter) writeUnits(units []unit) error {
+	isShared := w.Transactions == Single || w.Transactions == AsTool && w.reading.sharesCommit
 	for i, u := range units {
-		if r.Transactions == Single && u.forbidsTransaction {
+		if w.Transactions == Single && u.forbidsTransaction {
 			return refuse(u.source.path, "it must not run in a transaction", "Test it without --single-transaction.")
 		}
 		switch {
-		case isShared || r.Transactions == PerFile:
+		case isShared || w.Transactions == PerFile:
 			u.transaction = true
-		case r.Transactions == Autocommit:
+		case w.Transactions == Autocommit:
 			u.transaction = false
 			u.byStatement = true
 		}
@@ -57,23 +87,17 @@ func (r *reader) writeScript() error {
 		if w.block == noBlock && (i == 0 || !isShared) {
 			w.isNeeded = u.transaction
 		}
+		if u.beginsMigration && (len(w.starts) == 0 || w.block == noBlock && !isShared) {
+			w.isAtStart = true
+		}
 		if err := w.writeUnit(u); err != nil {
 			return err
 		}
 		if u.transaction && !u.isContinued && (!isShared || i == len(units)-1) {
 			w.commit()
-		} else if !u.transaction && w.block != noBlock && r.tool != plain {
+		} else if !u.transaction && w.block != noBlock && w.tool != plain {
 			return refuse(u.source.path, "the migration leaves a transaction open", "End it with COMMIT.")
 		}
-	}
-
-	r.plan.Script = w.out.String()
-	r.plan.HasTransactions = true
-	if r.tool != plain && countStatements(splitQuery(r.plan.Script)) == 0 { // a plain file may mark an omitted step
-		r.assume("%s is meant to be empty; %s would run no statement of it", units[len(units)-1].source.relative, r.tool.name)
-		r.plan.Script = ""
-		r.plan.AllApplied = true
-		r.plan.IsEmpty = true
 	}
 	return nil
 }
@@ -115,6 +139,7 @@ func (w *scriptWriter) writeUnit(u unit) error {
 			if p.isEmpty() {
 				continue
 			}
+			w.markStart(u)
 			if problem, hint := w.enter(u, p.statement, isMultiple); problem != "" {
 				return refuse(u.place(i, p.offset), problem, hint)
 			}

@@ -18,6 +18,8 @@ var sqlMigrate = &tool{
 	upMarker:      sqlMigrateSection,
 	parse:         parseSQLMigrate,
 	afterCommit:   reportsError,
+	downSection:   sqlMigrateDown,
+	howToUndo:     "add a section that begins with -- +migrate Down",
 	write:         oneFile("%s_safer.sql", "-- +migrate Up notransaction\n", sqlMigrateStep),
 	howToRunAlone: "write -- +migrate Up notransaction, and keep the statement apart from others",
 }
@@ -38,7 +40,7 @@ func identifySQLMigrate(f *file) *migration {
 	return &migration{key: f.base(), version: parseVersion(leadingNumber.FindString(f.base()))}
 }
 
-func parseSQLMigrate(_ *reader, m *migration, text string) ([]unit, error) {
+func parseSQLMigrate(r *reader, m *migration, text string) ([]unit, error) {
 	const hint = "Write -- +migrate Up and -- +migrate Down in exactly this way, and end each statement with a semicolon."
 	sections := sqlMigrateSection.FindAllStringIndex(text, -1)
 	for i, at := range sections {
@@ -59,6 +61,12 @@ func parseSQLMigrate(_ *reader, m *migration, text string) ([]unit, error) {
 		problem, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "ERROR: "), "\n")
 		return nil, refuse(m.path, "sql-migrate rejects the file: "+problem, hint)
 	}
-	return []unit{{queries: parsed.UpStatements, commented: text,
-		transaction: !parsed.DisableTransactionUp, forbidsTransaction: parsed.DisableTransactionUp}}, nil
+
+	u := unit{queries: parsed.UpStatements, forbidsTransaction: parsed.DisableTransactionUp}
+	if m.isDown {
+		u = unit{queries: parsed.DownStatements, forbidsTransaction: parsed.DisableTransactionDown}
+	}
+	u.transaction = !u.forbidsTransaction
+	u.commented, u.line = r.sectionOf(m, text)
+	return []unit{u}, nil
 }

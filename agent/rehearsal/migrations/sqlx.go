@@ -24,6 +24,8 @@ var sqlx = &tool{
 	history:       "_sqlx_migrations",
 	verify:        verifySqlx,
 	parse:         parseSqlx,
+	downFile:      dotDownFile,
+	howToUndo:     "end its name in .up.sql, and add a file of the same version whose name ends in .down.sql",
 	write:         fileForEachStep("%s_safer.sql", sqlxNoTransaction+"\n%s\n"),
 	resumesAtStep: true,
 	howToRunAlone: "put it into a separate file whose first line is " + sqlxNoTransaction,

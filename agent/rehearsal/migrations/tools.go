@@ -72,6 +72,14 @@ type tool struct {
 	afterCommit     afterCommit
 	usesPool        bool // outside its own transaction, the tool discards a connection that has one open
 
+	recordsStatements bool   // outside a transaction, the history table records each statement
+	clearFailure      string // see Plan.ClearFailure
+
+	// A tool has down sections or down files. If both are nil, it has no down migrations, or it is Liquibase.
+	downSection *regexp.Regexp // matches the comment that begins one
+	downFile    *regexp.Regexp // matches the name of one
+	howToUndo   string         // how to add a down migration, as a clause
+
 	// write returns the files that run steps outside the tool's transactions. next returns a new version on each call.
 	// It is nil if the tool cannot do that.
 	write         func(steps []string, next func() string) []File
