@@ -12,7 +12,7 @@ var atlas = &tool{
 	identify:          identifyAtlas,
 	compare:           byName,
 	parse:             parseAtlas,
-	write:             oneFile("%s_safer.sql", "-- atlas:txmode none\n", "\n%s\n"),
+	write:             format{name: "%s_safer.sql", header: "-- atlas:txmode none\n", step: "\n%s\n"}.oneFile,
 	resumesAtStep:     true,
 	recordsStatements: true,
 	howToRunAlone:     "begin the file with -- atlas:txmode none and an empty line",

@@ -15,7 +15,7 @@ var bun = &tool{
 	clearFailure:  "delete the failed migration from bun_migrations, unless the migrator has WithMarkAppliedOnSuccess",
 	downFile:      dotDownFile,
 	howToUndo:     "add a file of the same version whose name ends in .down.sql",
-	write:         oneFile("%s_safer.up.sql", "", "%s\n--bun:split\n"),
+	write:         format{name: "%s_safer.up.sql", step: "%s\n--bun:split\n", downName: "%s_safer.down.sql"}.oneFile,
 	howToRunAlone: "remove .tx from the file's name, and write --bun:split around the statement",
 }
 

@@ -17,11 +17,15 @@ var dbmate = &tool{
 	parse:         parseDbmate,
 	afterCommit:   reportsError,
 	downSection:   dbmateDown,
+	needsDown:     true,
 	howToUndo:     "add a section that begins with -- migrate:down",
-	write:         fileForEachStep("%s_safer.sql", "-- migrate:up transaction:false\n%s\n\n-- migrate:down\n"),
+	write:         dbmateFormat.fileForEachStep,
 	resumesAtStep: true,
 	howToRunAlone: "put it into a separate file that begins with -- migrate:up transaction:false",
 }
+
+var dbmateFormat = format{name: "%s_safer.sql", header: "-- migrate:up transaction:false\n", step: "%s\n",
+	downHeader: "\n-- migrate:down transaction:false\n"}
 
 var (
 	dbmateName   = regexp.MustCompile(`^(\d+).*\.sql$`)

@@ -3,7 +3,6 @@ package migrations
 import (
 	"errors"
 	"io/fs"
-	"path"
 	"path/filepath"
 	"strings"
 )
@@ -20,11 +19,15 @@ var diesel = &tool{
 	hasTextKeys:   true,
 	parse:         parseDiesel,
 	downFile:      nestedDownFile,
+	needsDown:     true,
 	howToUndo:     "add down.sql beside it",
-	write:         writeDiesel,
+	write:         dieselFormat.fileForEachStep,
 	resumesAtStep: true,
 	howToRunAlone: "put it into a separate migration, with run_in_transaction = false in metadata.toml",
 }
+
+var dieselFormat = format{name: "%s_safer/up.sql", step: "%s\n", downName: "%s_safer/down.sql",
+	settings: File{Name: "%s_safer/metadata.toml", Text: "run_in_transaction = false\n"}}
 
 func identifyDiesel(f *file) *migration {
 	if f.base() != "up.sql" {
@@ -58,12 +61,4 @@ func parseDiesel(r *reader, m *migration, text string) ([]unit, error) {
 		}
 	}
 	return []unit{{queries: []string{text}, transaction: value == "true", forbidsTransaction: value == "false"}}, nil
-}
-
-func writeDiesel(steps []string, next func() string) (files []File) {
-	for _, f := range fileForEachStep("%s_safer/up.sql", "%s\n")(steps, next) {
-		metadata := File{Name: path.Join(path.Dir(f.Name), "metadata.toml"), Text: "run_in_transaction = false\n"}
-		files = append(files, f, metadata)
-	}
-	return files
 }

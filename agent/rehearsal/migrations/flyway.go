@@ -135,8 +135,12 @@ func (r *reader) parseFlyway(f *file, text string) ([]unit, error) {
 	return []unit{u}, nil
 }
 
-func writeFlyway(steps []string, next func() string) []File {
-	header := "-- CONCURRENTLY also needs flyway.postgresql.transactional.lock=false.\n"
-	script := oneFile("V%s__safer.sql", header, "\n%s\n")(steps, next)[0]
-	return []File{script, {Name: script.Name + ".conf", Text: "executeInTransaction=false\nplaceholderReplacement=false\n"}}
+func writeFlyway(steps []step, next func() string) (files []File) {
+	const header = "-- CONCURRENTLY also needs flyway.postgresql.transactional.lock=false.\n"
+	f := format{name: "V%s__safer.sql", header: header, step: "\n%s\n", downName: "U%s__safer.sql", downHeader: header}
+	for _, script := range f.oneFile(steps, next) {
+		settings := File{Name: script.Name + ".conf", Text: "executeInTransaction=false\nplaceholderReplacement=false\n"}
+		files = append(files, script, settings)
+	}
+	return files
 }

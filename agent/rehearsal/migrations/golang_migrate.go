@@ -21,7 +21,7 @@ var golangMigrate = &tool{
 	clearFailure:  "run migrate force with the version of the last migration that succeeded",
 	downFile:      dotDownFile,
 	howToUndo:     "add a file of the same version whose name ends in .down.sql",
-	write:         fileForEachStep("%s_safer.up.sql", "%s\n"),
+	write:         format{name: "%s_safer.up.sql", step: "%s\n", downName: "%s_safer.down.sql"}.fileForEachStep,
 	resumesAtStep: true,
 	howToRunAlone: "put it into a separate file",
 }

@@ -17,11 +17,12 @@ var goose = &tool{
 	usesPool:         true,
 	downSection:      gooseDown,
 	howToUndo:        "add a section that begins with -- +goose Down",
-	write:            oneFile("%s_safer.sql", "-- +goose NO TRANSACTION\n-- +goose Up\n", gooseStep),
+	write:            gooseFormat.oneFile,
 	howToRunAlone:    "add -- +goose NO TRANSACTION, and keep the statement apart from others",
 }
 
-const gooseStep = "\n-- +goose StatementBegin\n%s\n-- +goose StatementEnd\n"
+var gooseFormat = format{name: "%s_safer.sql", header: "-- +goose NO TRANSACTION\n-- +goose Up\n",
+	step: "\n-- +goose StatementBegin\n%s\n-- +goose StatementEnd\n", downHeader: "\n-- +goose Down\n"}
 
 var (
 	gooseName = regexp.MustCompile(`^(0*[1-9]\d*)_.*\.sql$`)

@@ -236,12 +236,18 @@ func (r *reader) filtersChangesets() bool {
 	})
 }
 
-func writeLiquibase(steps []string, next func() string) []File {
+func writeLiquibase(steps []step, next func() string) []File {
 	version := next()
 	text := "--liquibase formatted sql\n"
-	for i, step := range steps {
-		text += fmt.Sprintf("\n--changeset foreshadow:%s-%d runInTransaction:false splitStatements:false stripComments:false\n%s\n",
-			version, i+1, step)
+	for i, s := range steps {
+		attributes := "runInTransaction:false splitStatements:false stripComments:false"
+		if s.down != nil {
+			attributes += " rollbackSplitStatements:false"
+		}
+		text += fmt.Sprintf("\n--changeset foreshadow:%s-%d %s\n%s\n", version, i+1, attributes, s.up)
+		for _, down := range s.down {
+			text += "--rollback " + strings.ReplaceAll(down, "\n", "\n--rollback ") + "\n"
+		}
 	}
 	return []File{{Name: version + "_safer.sql", Text: text}}
 }

@@ -39,7 +39,7 @@ var prisma = &tool{
 	clearFailure:  "run prisma migrate resolve --rolled-back with the name of the failed migration",
 	downFile:      nestedDownFile,
 	howToUndo:     "write down.sql beside it with prisma migrate diff",
-	write:         fileForEachStep("%s_safer/migration.sql", "%s\n"),
+	write:         format{name: "%s_safer/migration.sql", step: "%s\n", downName: "%s_safer/down.sql"}.fileForEachStep,
 	resumesAtStep: true,
 	howToRunAlone: "put it into a separate migration",
 }

@@ -25,12 +25,9 @@ const howToRunPlain = "with psql -v ON_ERROR_STOP=1 -f, in order and not in a tr
 func (p *Plan) Replace(parts []string) Replacement {
 	parts = slices.Clone(parts)
 	parts[0] = p.unsentComments(strings.Join(parts, "")) + parts[0]
-	switch {
-	case p.tool == plain:
-		return Replacement{plainFiles(parts), plain.name, "Run the files " + howToRunPlain + "."}
-	case p.tool.write == nil:
-		return Replacement{plainFiles(parts), plain.name, p.tool.name + " cannot run the files as they are, so " +
-			p.tool.howToRunAlone + ", or run them " + howToRunPlain + "."}
+	downs, lacksDown := p.downSteps()
+	if p.tool.write == nil {
+		return p.replaceWithPlainFiles(parts, downs, lacksDown == nil)
 	}
 
 	var steps [][]string
@@ -42,15 +39,43 @@ func (p *Plan) Replace(parts []string) Replacement {
 		steps = append(steps, own)
 	}
 
-	r := Replacement{Tool: p.tool.name, Usage: "The files take the place of the tested ones for " + p.tool.name + "; do not join " +
-		"them. They have new versions and no down migrations, so first undo the old ones wherever those were applied."}
-	all := slices.Concat(steps...)
-	if p.tool.resumesAtStep && slices.ContainsFunc(all, isSetting) {
-		r.Usage += " Some have settings for the session, so after an interruption, run those again before you continue."
+	usage := "The files take the place of the tested ones for " + p.tool.name + "; do not join them. They have new " +
+		"versions, so first undo the old ones wherever those were applied. "
+	switch {
+	case lacksDown == nil:
+		usage += "Your down migrations belong to the first of them, which the tool undoes last, so undo all of them together."
+	case p.tool.needsDown:
+		downs = []string{refuseUndoSQL}
+		usage += "Undoing the first of them raises an error, because not all of yours have a down migration."
+	default:
+		usage += "They have no down migrations."
 	}
-	next := p.newVersions(len(all))
-	for _, own := range steps {
-		r.Files = append(r.Files, p.tool.write(own, next)...)
+	if p.tool.resumesAtStep && slices.ContainsFunc(slices.Concat(steps...), isSetting) {
+		usage += " Some have settings for the session, so after an interruption, run those again before you continue."
+	}
+	return Replacement{p.writeParts(steps, downs, lacksDown == nil || p.tool.needsDown), p.tool.name, usage}
+}
+
+const refuseUndoSQL = "DO $$ BEGIN RAISE 'this migration has no down migration'; END $$;"
+
+func (p *Plan) replaceWithPlainFiles(parts, downs []string, hasDown bool) Replacement {
+	r := Replacement{plainFiles(parts), plain.name, "Run the files " + howToRunPlain + "."}
+	if p.tool != plain {
+		r.Usage = p.tool.name + " cannot run the files as they are, so " + p.tool.howToRunAlone + ", or run them " +
+			howToRunPlain + "."
+	}
+	if !hasDown {
+		return r
+	}
+
+	r.Usage += " Leave out those that end in .down.sql; the first of them has your down migrations, and undoes all the files."
+	for i, up := range r.Files[:len(parts)] {
+		text := emptyDown
+		if i == 0 && len(downs) > 0 {
+			text = strings.Join(downs, "\n\n")
+		}
+		name := strings.TrimSuffix(up.Name, ".sql") + ".down.sql"
+		r.Files = append(r.Files, File{Name: name, Text: plainNoTransaction + text + "\n"})
 	}
 	return r
 }
@@ -86,7 +111,7 @@ func plainFiles(parts []string) (files []File) {
 
 // toolDirective matches the comments with which tools divide a file, or choose its transaction.
 var toolDirective = regexp.MustCompile(`(?i)^--+\s*(\+goose|\+migrate|migrate:|atlas:|bun:|>\s*statement-breakpoint|` +
-	`changeset\s+\S+:|liquibase formatted|no-transaction|transactional:)`)
+	`changeset\s+\S+:|liquibase formatted|no-transaction|transactional:|(up|down)\s+migration)`)
 
 // withoutDirectives removes those of the original files, because they would contradict those of the new ones.
 func withoutDirectives(script string) string {

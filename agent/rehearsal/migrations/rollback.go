@@ -31,6 +31,17 @@ func (r *reader) planRollback() (*Plan, error) {
 	return down.plan, nil
 }
 
+// downSteps returns the steps that undo the plan's migrations, or the reason why they cannot be undone.
+func (p *Plan) downSteps() ([]string, error) {
+	r := *p.origin
+	r.searchSchema = "" // the tool sets it for the new files too
+	rollback, err := r.planRollback()
+	if err != nil {
+		return nil, err
+	}
+	return splitSteps(withoutDirectives(rollback.Script)), nil
+}
+
 // listDownMigrations returns the down migrations of the selected ones, in the order in which they run.
 func (r *reader) listDownMigrations() (downs []*migration, err error) {
 	files := r.listDownFiles()

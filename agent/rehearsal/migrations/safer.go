@@ -27,7 +27,8 @@ func (p *Plan) Safer(script string) (files []File, advice string) {
 			" cannot do that by itself, so " + p.tool.howToRunAlone + ", or use psql:"
 	}
 
-	files = p.tool.write(steps, p.newVersions(len(steps)))
+	_, err := p.downSteps() // the migration keeps its down migration, which undoes these files too
+	files = p.writeParts([][]string{steps}, nil, err == nil || p.tool.needsDown)
 	return files, "Remove the statement that the verdict names, and add the following for " + p.tool.name + ". Do not " +
 		"join files, and put statements that need the result after them. Other statements may need the same change:"
 }
@@ -40,6 +41,8 @@ func splitSteps(script string) (steps []string) {
 		continues := inBlock || isSetting(p.statement) && wasSetting || p.isEmpty()
 
 		switch {
+		case len(steps) > 0 && p.statement == ";":
+			steps[len(steps)-1] += strings.TrimRight(p.before, "\n")
 		case len(steps) > 0 && continues:
 			steps[len(steps)-1] += p.before + p.statement
 		case !p.isEmpty():
@@ -76,26 +79,5 @@ func (p *Plan) newVersions(count int) func() string {
 	return func() string {
 		number.Add(number, big.NewInt(1))
 		return fmt.Sprintf("%s%0*d", match[1], width, number)
-	}
-}
-
-// fileForEachStep returns a tool's write that formats a name with a version and a text with a step.
-func fileForEachStep(name, text string) func([]string, func() string) []File {
-	return func(steps []string, next func() string) (files []File) {
-		for _, step := range steps {
-			files = append(files, File{Name: fmt.Sprintf(name, next()), Text: fmt.Sprintf(text, step)})
-		}
-		return files
-	}
-}
-
-// oneFile returns a tool's write that formats all steps into one file, after a header.
-func oneFile(name, header, stepFormat string) func([]string, func() string) []File {
-	return func(steps []string, next func() string) []File {
-		text := header
-		for _, step := range steps {
-			text += fmt.Sprintf(stepFormat, step)
-		}
-		return []File{{Name: fmt.Sprintf(name, next()), Text: text}}
 	}
 }

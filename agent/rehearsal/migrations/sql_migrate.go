@@ -20,11 +20,12 @@ var sqlMigrate = &tool{
 	afterCommit:   reportsError,
 	downSection:   sqlMigrateDown,
 	howToUndo:     "add a section that begins with -- +migrate Down",
-	write:         oneFile("%s_safer.sql", "-- +migrate Up notransaction\n", sqlMigrateStep),
+	write:         sqlMigrateFormat.oneFile,
 	howToRunAlone: "write -- +migrate Up notransaction, and keep the statement apart from others",
 }
 
-const sqlMigrateStep = "\n-- +migrate StatementBegin\n%s\n-- +migrate StatementEnd\n"
+var sqlMigrateFormat = format{name: "%s_safer.sql", header: "-- +migrate Up notransaction\n",
+	step: "\n-- +migrate StatementBegin\n%s\n-- +migrate StatementEnd\n", downHeader: "\n-- +migrate Down notransaction\n"}
 
 var (
 	// sqlMigrateSection matches what is meant as the beginning of a section. sql-migrate requires an exact spelling.

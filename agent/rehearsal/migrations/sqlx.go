@@ -26,7 +26,7 @@ var sqlx = &tool{
 	parse:         parseSqlx,
 	downFile:      dotDownFile,
 	howToUndo:     "end its name in .up.sql, and add a file of the same version whose name ends in .down.sql",
-	write:         fileForEachStep("%s_safer.sql", sqlxNoTransaction+"\n%s\n"),
+	write:         writeSqlx,
 	resumesAtStep: true,
 	howToRunAlone: "put it into a separate file whose first line is " + sqlxNoTransaction,
 }
@@ -69,4 +69,12 @@ func verifySqlx(r *reader, m *migration, e ledger.Entry) (state, error) {
 func parseSqlx(_ *reader, _ *migration, text string) ([]unit, error) {
 	isBare := strings.HasPrefix(text, sqlxNoTransaction)
 	return []unit{{queries: []string{text}, transaction: !isBare, forbidsTransaction: isBare}}, nil
+}
+
+func writeSqlx(steps []step, next func() string) []File {
+	f := format{name: "%s_safer.sql", step: sqlxNoTransaction + "\n%s\n", downName: "%s_safer.down.sql"}
+	if steps[0].down != nil {
+		f.name = "%s_safer.up.sql"
+	}
+	return f.fileForEachStep(steps, next)
 }

@@ -40,7 +40,7 @@ var supabase = &tool{
 	parse:            parseSupabase,
 	surround:         resetSupabaseSettings,
 	// Settings do not outlast a file. With a COMMIT around each step, every version runs the steps separately.
-	write:         oneFile("%s_safer.sql", "COMMIT;\n", "\n%s\nCOMMIT;\n"),
+	write:         format{name: "%s_safer.sql", header: "COMMIT;\n", step: "\n%s\nCOMMIT;\n"}.oneFile,
 	howToRunAlone: "put it into a separate file",
 }
 

@@ -78,11 +78,12 @@ type tool struct {
 	// A tool has down sections or down files. If both are nil, it has no down migrations, or it is Liquibase.
 	downSection *regexp.Regexp // matches the comment that begins one
 	downFile    *regexp.Regexp // matches the name of one
+	needsDown   bool           // some versions of the tool refuse a migration without one
 	howToUndo   string         // how to add a down migration, as a clause
 
 	// write returns the files that run steps outside the tool's transactions. next returns a new version on each call.
 	// It is nil if the tool cannot do that.
-	write         func(steps []string, next func() string) []File
+	write         func(steps []step, next func() string) []File
 	resumesAtStep bool   // after an error, it continues with the step that has failed, not with the first one that write was given
 	howToRunAlone string // how to run a statement outside a transaction, as a clause
 }
