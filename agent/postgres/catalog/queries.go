@@ -67,7 +67,7 @@ type IntegerKey struct {
 // keys are included only if secondary is set, and only if they are narrower than bigint.
 func IntegerKeys(ctx context.Context, q Querier, limit int, secondary bool,
 	excluded ...history.Exclusion) ([]IntegerKey, error) {
-	return Rows[IntegerKey](ctx, q, ExpandWithheld(sqlFile("integer_keys"), AgentPublications), limit, secondary,
+	return Rows[IntegerKey](ctx, q, ExpandWithheld(sqlFile("integer_keys"), possibleAgentPublications), limit, secondary,
 		exclusionKeys(excluded))
 }
 
@@ -119,7 +119,7 @@ func Dependencies(ctx context.Context, q Querier) ([]Dependency, error) {
 // Statistics decodes the planner statistics of each table from JSON; see statistics.sql. It locks no user table. major
 // is the server's major version.
 func Statistics[T any](ctx context.Context, q Querier, major int, excluded ...history.Exclusion) ([]T, error) {
-	sql := ExpandWithheld(sqlFile("statistics"), AgentPublications)
+	sql := ExpandWithheld(sqlFile("statistics"), possibleAgentPublications)
 	if major < 17 { // pg_stats lacks these columns
 		sql = strings.NewReplacer("s.range_length_histogram", "NULL", "s.range_empty_frac", "NULL",
 			"s.range_bounds_histogram", "NULL").Replace(sql)

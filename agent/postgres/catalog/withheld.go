@@ -7,11 +7,15 @@ import (
 	"foreshadow/sql/history"
 )
 
-// AgentPublications recognizes the publications of any agent. An agent cannot comment on those that it does not own,
-// but always has a pair of them.
+// AgentPublications is a condition on the publications p that only those of an agent meet. They have the default names, or
+// the comment that the agent adds to others.
 const AgentPublications = `(p.pubname IN ('foreshadow', 'foreshadow_inserts')
-	OR EXISTS (SELECT FROM pg_publication q WHERE q.pubname = p.pubname || '_inserts' OR p.pubname = q.pubname || '_inserts')
 	OR obj_description(p.oid, 'pg_publication') LIKE '%read by foreshadow%')`
+
+// possibleAgentPublications also includes every pair with an agent's naming, because an agent cannot comment on publications
+// that it does not own. Such a pair can be a user's, so this condition may only withhold values, and never exempt from a check.
+const possibleAgentPublications = `(` + AgentPublications + `
+	OR EXISTS (SELECT FROM pg_publication q WHERE q.pubname = p.pubname || '_inserts' OR p.pubname = q.pubname || '_inserts'))`
 
 // ExpandWithheld replaces {withheld} in a query with a SELECT of the relations whose values must not be read: the
 // tables with a column list or row filter in the publications p that meet a condition, and the partitions, partitioned

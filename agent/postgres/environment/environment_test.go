@@ -147,3 +147,19 @@ func TestRoleWithoutPrivilegesAndWithAnyNameReadsTheEnvironment(t *testing.T) {
 		t.Errorf("Read: got %+v, %v; want two publications", got, err)
 	}
 }
+
+func TestOnlyThePublicationsOfAnAgentAreLeftOut(t *testing.T) {
+	t.Parallel()
+	primary := pgtest.Start(t)
+	primary.Exec(t, "postgres", `CREATE PUBLICATION foreshadow; CREATE PUBLICATION foreshadow_inserts;
+		CREATE PUBLICATION custom; COMMENT ON PUBLICATION custom IS 'read by foreshadow';
+		CREATE PUBLICATION sales; CREATE PUBLICATION sales_inserts WITH (publish = 'insert, truncate')`)
+
+	var got []string
+	for _, p := range mustRead(t, primary).Publications {
+		got = append(got, p.Name)
+	}
+	if want := []string{"sales", "sales_inserts"}; !slices.Equal(got, want) {
+		t.Errorf("publications = %v, want %v", got, want)
+	}
+}

@@ -21,6 +21,8 @@ const schemaSQL = `CREATE ROLE web;
 	CREATE TABLE events (at date) PARTITION BY RANGE (at);
 	CREATE TABLE events_old PARTITION OF events FOR VALUES FROM (MINVALUE) TO ('2020-01-01');
 	CREATE PUBLICATION warehouse FOR TABLE customers;
+	CREATE PUBLICATION warehouse_inserts WITH (publish = 'insert, truncate');
+	CREATE PUBLICATION custom; COMMENT ON PUBLICATION custom IS 'read by foreshadow';
 	CREATE PUBLICATION foreshadow_inserts FOR TABLE customers WITH (publish = 'insert')`
 
 var comparisons = []struct {
@@ -48,6 +50,7 @@ var comparisons = []struct {
 	{"ALTER POLICY own ON orders TO PUBLIC", []string{"changes the definition of policy own on public.orders"}},
 	{"ALTER ROLE web SET work_mem = '1MB'", []string{"changes the settings of role web"}},
 	{"ALTER PUBLICATION foreshadow_inserts SET TABLE orders", nil},
+	{"ALTER PUBLICATION custom SET TABLE orders", nil},
 	{"ALTER PUBLICATION warehouse DROP TABLE customers",
 		[]string{"drops publication relation public.customers in publication warehouse", "changes publications of table public.customers"}},
 	{"ALTER TABLE customers REPLICA IDENTITY NOTHING", []string{"changes missing replica identity and the replica identity of table public.customers"}},
