@@ -19,10 +19,9 @@ import (
 )
 
 const (
-	// No further table is written beyond these limits. The time is that of the calls alone, without their waits for a CPU, so
+	// No further table is written after ownRowsTime. It is the time of the calls alone, without their waits for a CPU, so
 	// that a busy host tries the same tables as an idle one.
-	ownRowsTime   = 30 * time.Second
-	ownRowsTables = 1000
+	ownRowsTime = 30 * time.Second
 
 	ownRowsRoles = 3
 )
@@ -48,16 +47,16 @@ func writeOwnRows(ctx context.Context, t *measurement) (err error) {
 	return err
 }
 
-// writeOwnTables writes to some tables of the candidate, as long as the time allows.
+// writeOwnTables writes to some tables of the candidate, as far as the limits allow.
 func (t *measurement) writeOwnTables(ctx context.Context, tables []workload.OwnTable) (written []judge.OwnRows, _ error) {
 	for i, table := range tables {
-		written = append(written, judge.OwnRows{OwnTable: table, IsOverdue: i >= ownRowsTables})
+		written = append(written, judge.OwnRows{OwnTable: table, IsSkipped: i >= judge.MaxOwnTables})
 	}
 
 	var spent time.Duration
 	return written, t.eachOwnTable(ctx, t.candidate, written, func(o workload.Options, table *judge.OwnRows) (err error) {
-		table.IsOverdue = table.IsOverdue || spent > ownRowsTime
-		if table.IsOverdue {
+		table.IsSkipped = table.IsSkipped || spent > ownRowsTime
+		if table.IsSkipped {
 			return nil
 		}
 		table.After, err = workload.WriteOwnRows(ctx, o, table.OwnTable)

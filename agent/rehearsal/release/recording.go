@@ -217,7 +217,7 @@ func (r *recording) fillIn(t *measurement) {
 	}
 
 	for i, table := range t.OwnRows {
-		found := slices.IndexFunc(r.ownRows, func(old judge.OwnRows) bool { return old.Relation == table.Relation && !old.IsOverdue })
+		found := slices.IndexFunc(r.ownRows, func(old judge.OwnRows) bool { return old.Relation == table.Relation && !old.IsSkipped })
 		isNew := !slices.ContainsFunc(t.Schema.Before, func(o catalog.Object) bool { return o.Relation == table.Relation })
 		switch {
 		case !t.NeedsBaseline(table), table.Refusal != nil, isNew:

@@ -13,7 +13,8 @@ func (s Schema) WritesMaySpread(script Step) bool {
 	if len(script.Writes) == 0 {
 		return false
 	}
-	if script.Names.HasAny("trigger", "rule", "cascade", "references") { // the script may add a way itself
+	// The script may add a way itself. Its words also cover the DDL that the parser lacks, and a needless match only saves more rows.
+	if script.Names.HasAny("trigger", "rule", "cascade", "references") {
 		return true
 	}
 

@@ -255,14 +255,18 @@ func TestStatementsUnderAnotherRoleAreNoEvidenceOnPolicies(t *testing.T) {
 	})
 }
 
-func TestTablesThatWereNotWrittenInTimeAreNamed(t *testing.T) {
+func TestTablesThatWereNotWrittenAreNamedWithTheLimit(t *testing.T) {
 	t.Parallel()
-	isOverdue := func(r *Record) {
-		r.OwnRows = []OwnRows{{OwnTable: workload.OwnTable{Relation: "public.users"}, IsOverdue: true}}
+	skipsAfter := func(written int) func(*Record) {
+		return func(r *Record) {
+			r.OwnRows = append(make([]OwnRows, written), OwnRows{Relation: "public.users", IsSkipped: true})
+		}
 	}
 
+	const cause = "writes to 1 table from public.users on were not tried, because "
 	checkVerdicts(t, Script, []verdictCase{
-		{"overdue", isOverdue, unknown, "writes to 1 table from public.users on"},
+		{"time", skipsAfter(MaxOwnTables - 1), unknown, cause + "those to the other tables took too long"},
+		{"number", skipsAfter(MaxOwnTables), unknown, cause + "a test writes to at most 1"},
 	})
 }
 

@@ -18,10 +18,13 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
+// MaxOwnTables is the number of tables that a test writes with their own rows at most.
+const MaxOwnTables = 1000
+
 // OwnRows holds the writes to a table with its own rows, which stand for those of an application that is not known.
 type OwnRows struct {
 	workload.OwnTable
-	IsOverdue bool                // it was not written, because the tables before it took too long
+	IsSkipped bool                // it was not written, because the tables before it were too many or took too long
 	After     []workload.OwnWrite // empty if the table has no rows
 	Before    []workload.OwnWrite // on the unchanged instance; only if Record.NeedsBaseline
 	Refusal   *pgconn.PgError     // has prevented the writes before or after the migration
@@ -191,10 +194,8 @@ func (ch ownWriteCheck) run() outcome {
 	}
 
 	var found findings
-	if i := slices.IndexFunc(ch.ownWrites.OwnRows, func(table OwnRows) bool { return table.IsOverdue }); i >= 0 {
-		cause := fmt.Sprintf("writes to %s from %s on were not tried, because those to the other tables took too long",
-			count(len(ch.ownWrites.OwnRows)-i, "table"), ch.ownWrites.OwnRows[i].Relation)
-		found.add(objection(report.Unknown, summaryUnmade, cause, "Divide the migration among several tests. "+actionIdleHost))
+	if i := slices.IndexFunc(ch.ownWrites.OwnRows, func(table OwnRows) bool { return table.IsSkipped }); i >= 0 {
+		found.add(ch.ownWrites.objectToSkipped(i))
 	}
 
 	found.add(ch.usage.weigh(report.Unknown, summaryUnmade, ch.untriedWrites())...)
@@ -238,6 +239,17 @@ func (ch ownWriteCheck) run() outcome {
 		}
 	}
 	return examined(append(found, ch.usage.weigh(report.Unknown, summaryDemand, uniqueHarms(harms))...))
+}
+
+// objectToSkipped names the limit that has ended the writes at the table with index first.
+func (ow *ownWrites) objectToSkipped(first int) finding {
+	const next = "Divide the migration among several tests."
+	cause := fmt.Sprintf("writes to %s from %s on were not tried, because ", count(len(ow.OwnRows)-first, "table"),
+		ow.OwnRows[first].Relation)
+	if first >= MaxOwnTables {
+		return objection(report.Unknown, summaryUnmade, cause+"a test writes to at most "+count(MaxOwnTables, "table"), next)
+	}
+	return objection(report.Unknown, summaryUnmade, cause+"those to the other tables took too long", next+" "+actionIdleHost)
 }
 
 // hasWrittenTo reports whether a call after the migration has written a row of a table. A WITH clause may have written none.
