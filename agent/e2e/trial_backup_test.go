@@ -84,7 +84,7 @@ func TestSnapshotIsTestedInIsolationAndLeftUnchanged(t *testing.T) {
 	c.expect(t, test(server.Dir(), "DELETE FROM orders WHERE id > 100", kept...), 1, "400 of 500 rows are deleted")
 	c.expect(t, test(server.Dir(), "DELETE FROM sessions", kept...), 2, "a physical copy lacks its rows")
 	c.expect(t, test(server.Dir(), "CREATE VIEW v AS TABLE orders", kept...), 1, "kept from an earlier run", "P0001")
-	c.expect(t, test(server.Dir(), "SELECT dblink_connect('host="+server.Host+"')", kept...), 1, "42501")
+	c.expect(t, test(server.Dir(), "SELECT dblink_connect('host="+server.Host+"')", kept...), 2, "42501", "reach another server")
 	c.expect(t, test(server.Dir(), `CREATE TABLE added (); DO $$ BEGIN ASSERT current_setting('archive_mode') = 'off';
 		ASSERT (SELECT count(subname) FROM pg_subscription) = 0; END $$`, kept...), 0, "pass: ")
 	if digestOfFiles(t, server.Host) != before {

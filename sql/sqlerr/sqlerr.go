@@ -53,6 +53,7 @@ const (
 	AdminShutdown           = "57P01"
 	CannotConnectNow        = "57P03"
 	ProtocolViolation       = "08P01"
+	UnableToConnect         = "08001"
 	ConnectionFailure       = "08006"
 	TransactionUnknown      = "08007"
 	SnapshotTooOld          = "72000"

@@ -122,6 +122,10 @@ func (e Environment) Apply(ctx context.Context, conn *pgx.Conn) ([]Omission, err
 // extension. Production's event triggers would then run their owners' code with that privilege.
 const SuperuserRefused = "FSEVT"
 
+// DisabledFunction is the constraint name in the error of a function that a copy has disabled, because it could reach another
+// server or the host's files. The error's SQLSTATE is that of a missing privilege.
+const DisabledFunction = "foreshadow_disabled_function"
+
 // CreateEventTriggers gives a disposable copy the event triggers. A superuser can run no DDL until DisableEventTriggers.
 func (e Environment) CreateEventTriggers(ctx context.Context, conn *pgx.Conn) ([]Omission, error) {
 	if len(e.EventTriggers) == 0 {

@@ -19,7 +19,9 @@ BEGIN
     WHERE e.extname = ANY ({extensions})
   LOOP
     UPDATE pg_proc SET prolang = (SELECT oid FROM pg_language WHERE lanname = 'plpgsql'), probin = NULL, prosqlbody = NULL,
-      prosrc = 'BEGIN RAISE insufficient_privilege USING MESSAGE = ''this function does not run in a predictive instance''; END' WHERE oid = f;
+      prosrc = format('BEGIN RAISE insufficient_privilege USING MESSAGE = %L, CONSTRAINT = %L; END',
+                      'this function does not run in a predictive instance', {marker})
+     WHERE oid = f;
   END LOOP;
 END
 $$;

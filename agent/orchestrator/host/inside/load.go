@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"foreshadow/agent/postgres/environment"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/lexer"
 	"foreshadow/sql/quote"
@@ -160,7 +161,8 @@ var UnconfinedExtensions = []string{"dblink", "http", "pg_net", "plproxy", "aws_
 
 // disarm removes everything that could connect to another host from a new database, before loading or views can use it.
 func disarm(ctx context.Context, conn *pgconn.PgConn) ([]restore.Note, error) {
-	sql := quote.Fill(disarmSQL, quote.Fields{"extensions": quote.Literal(quote.Array(UnconfinedExtensions))})
+	sql := quote.Fill(disarmSQL, quote.Fields{"extensions": quote.Literal(quote.Array(UnconfinedExtensions)),
+		"marker": quote.Literal(environment.DisabledFunction)})
 	results, err := conn.Exec(ctx, sql).ReadAll()
 	if err != nil {
 		return nil, fmt.Errorf("disarm schema: %w", err)

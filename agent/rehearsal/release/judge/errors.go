@@ -102,6 +102,13 @@ var superuserChecks = strings.Fields(`execute_extension_script CreateEventTrigge
 	CreateAccessMethod DefineOpClass DefineOpFamily DefineType DoCopy set_config_option set_config_option_ext
 	set_config_with_handle`)
 
+// foreignServerErrors lists, by SQLSTATE, the PostgreSQL routines that miss the handler of a foreign-data wrapper or a user
+// mapping. A copy has neither.
+var foreignServerErrors = map[string][]string{
+	sqlerr.ObjectNotInState: {"GetFdwRoutineByServerId", "ImportForeignSchema"},
+	sqlerr.UndefinedObject:  {"GetUserMapping", "AlterUserMapping", "RemoveUserMapping"},
+}
+
 // RowsWithheld is the routine of the error with which the agent refuses rows to the command of a test login.
 const RowsWithheld = "foreshadow_withhold_rows"
 
@@ -118,6 +125,10 @@ func (m *MigrationFacts) environmentCause() (cause, next string) {
 		return "the instance's host lacks an extension or a file", "Install it on that host, or apply this step separately."
 	case e.Code == environment.SuperuserRefused:
 		return "production's event triggers cannot run as a superuser on an instance", actionSeparately
+	case e.ConstraintName == environment.DisabledFunction:
+		return "the copy runs no function that can reach another server or the host's files", actionSeparately
+	case slices.Contains(foreignServerErrors[e.Code], e.Routine), e.Code == sqlerr.UnableToConnect && e.Routine != "exec_stmt_raise":
+		return "the copy cannot reach other servers", actionSeparately
 	case e.Code != sqlerr.InsufficientPrivilege || e.Routine == "exec_stmt_raise":
 		return "", ""
 	case e.Routine == RowsWithheld:

@@ -39,3 +39,31 @@ func TestRefusalsHideRowValuesAndExcuseMissingExtensions(t *testing.T) {
 		}
 	}
 }
+
+func TestErrorsForLackOfAnotherServerAreExcused(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t)
+	server.Exec(t, "postgres", `CREATE EXTENSION dblink; CREATE EXTENSION postgres_fdw; CREATE FOREIGN DATA WRAPPER disabled;
+		CREATE SERVER unhandled FOREIGN DATA WRAPPER disabled; CREATE FOREIGN TABLE unhandled (a int) SERVER unhandled;
+		CREATE SERVER unmapped FOREIGN DATA WRAPPER postgres_fdw; CREATE FOREIGN TABLE unmapped (a int) SERVER unmapped`)
+
+	for sql, want := range map[string]bool{
+		"TABLE unhandled": true,
+		"TABLE unmapped":  true,
+		"IMPORT FOREIGN SCHEMA public FROM SERVER unhandled INTO public":   true,
+		"ALTER USER MAPPING FOR PUBLIC SERVER unmapped OPTIONS (user 'a')": true,
+		"DROP USER MAPPING FOR PUBLIC SERVER unmapped":                     true,
+		"SELECT dblink_connect('host=" + t.TempDir() + "')":                true,
+		"DROP SERVER missing":                        false,
+		"DO $$ BEGIN RAISE SQLSTATE '08001'; END $$": false,
+	} {
+		_, err := server.Conn(t, "postgres").Exec(t.Context(), sql)
+		e, isOfServer := errors.AsType[*pgconn.PgError](err)
+		if !isOfServer {
+			t.Fatalf("%s: %v, want an error of PostgreSQL", sql, err)
+		}
+		if cause, _ := (&MigrationFacts{Err: e}).environmentCause(); (cause != "") != want {
+			t.Errorf("%s: cause = %q for %v in %s, want excused = %t", sql, cause, e, e.Routine, want)
+		}
+	}
+}
