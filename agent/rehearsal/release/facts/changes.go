@@ -156,15 +156,23 @@ func Grants(objects []catalog.Object, name string) (grants []Grant) {
 }
 
 // Dependents returns those of some names that denote a relation, a function or a type before the migration, with the names of all
-// whose definitions use them, also indirectly.
+// whose definitions use them, also indirectly. A schema counts only beside the keyword SCHEMA. Otherwise its name is a qualifier,
+// which all of its objects use.
 func (s Schema) Dependents(names Names) Names {
+	qualifiers := map[string]bool{}
+	for _, o := range s.Before {
+		if o.Kind == "schema" && !names["schema"] {
+			qualifiers[o.Name] = true
+		}
+	}
+
 	users := map[string][]string{}
 	var pending []string
 	for _, o := range s.Before {
 		for used := range difference.NamesIn(o.Definition) {
 			users[used] = append(users[used], NameOf(o))
 		}
-		if names[NameOf(o)] {
+		if names[NameOf(o)] && !qualifiers[o.Name] {
 			pending = append(pending, NameOf(o))
 		}
 	}
