@@ -1,9 +1,9 @@
 package inventory
 
 import (
+	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"encoding/json/jsontext"
 	"fmt"
 	"maps"
@@ -22,7 +22,7 @@ type row struct {
 	CatalogName string
 	Address
 	Kind, Identity   string
-	Stored, Readable string // JSON objects
+	Stored, Readable attributes
 }
 
 // dependency is a row of sql/dependencies.sql.
@@ -56,10 +56,7 @@ func Read(ctx context.Context, conn *pgx.Conn) (*Inventory, error) {
 		return nil, fmt.Errorf("read the dependencies of objects: %w", err)
 	}
 
-	inventory, err := assemble(catalogs, rows, dependencies)
-	if err != nil {
-		return nil, err
-	}
+	inventory := assemble(catalogs, rows, dependencies)
 	return inventory, conn.QueryRow(ctx, "SELECT now()").Scan(&inventory.ReadAt)
 }
 
@@ -69,27 +66,19 @@ type assembler struct {
 	classes uint32 // the OID of pg_class
 }
 
-func assemble(catalogs []systemCatalog, rows []row, dependencies []dependency) (*Inventory, error) {
+func assemble(catalogs []systemCatalog, rows []row, dependencies []dependency) *Inventory {
 	a := assembler{objects: map[Address]*Object{}}
 	for _, r := range rows {
 		a.addObject(r)
+		a.setName(r)
 	}
 
 	byName := map[string]systemCatalog{}
 	for _, c := range catalogs {
 		byName[c.Name] = c
 	}
-	var decoded []attributes
-	for _, r := range rows {
-		values, err := decode(r)
-		if err != nil {
-			return nil, fmt.Errorf("decode the row of %s %s: %w", r.Kind, r.Identity, err)
-		}
-		decoded = append(decoded, values)
-		a.setName(r, values.stored)
-	}
-	for i, r := range rows { // a reference to a column needs its name
-		a.addAttributes(byName[r.CatalogName], a.objects[r.Address], decoded[i])
+	for _, r := range rows { // a reference to a column needs its name
+		a.addAttributes(byName[r.CatalogName], r)
 	}
 	for _, d := range dependencies {
 		a.addDependency(d)
@@ -110,7 +99,7 @@ func assemble(catalogs []systemCatalog, rows []row, dependencies []dependency) (
 	slices.SortFunc(inventory.Objects, func(a, b *Object) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Identity, b.Identity))
 	})
-	return &inventory, nil
+	return &inventory
 }
 
 func (a *assembler) addObject(r row) {
@@ -130,53 +119,55 @@ func (a *assembler) addObject(r row) {
 var nameColumns = []string{"relname", "attname", "conname", "tgname", "rulename", "polname", "proname", "typname", "nspname",
 	"extname", "oprname", "collname", "stxname", "pubname", "rolname"}
 
-func (a *assembler) setName(r row, stored map[string]string) {
+func (a *assembler) setName(r row) {
 	o := a.objects[r.Address]
 	for _, column := range nameColumns {
-		o.Name = cmp.Or(o.Name, stored[column])
+		o.Name = cmp.Or(o.Name, r.Stored[column])
 	}
 }
 
-// attributes holds the values of one row as text. That of an array is a JSON array.
-type attributes struct{ stored, readable map[string]string }
+// attributes holds the values of one row as text. That of an array is a JSON array, and that of NULL is empty.
+type attributes map[string]string
 
-func decode(r row) (values attributes, err error) {
-	if values.stored, err = decodeObject(r.Stored); err != nil {
-		return values, err
+// ScanBytes decodes a JSON object. pgx calls it as the rows arrive, so the server produces further ones meanwhile.
+func (values *attributes) ScanBytes(object []byte) error {
+	*values = attributes{}
+	decoder := jsontext.NewDecoder(bytes.NewBuffer(object), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	_, err := decoder.ReadToken()
+	for err == nil && decoder.PeekKind() != jsontext.KindEndObject {
+		err = values.readField(decoder)
 	}
-	values.readable, err = decodeObject(r.Readable)
-	return values, err
+	return err
 }
 
-func decodeObject(text string) (map[string]string, error) {
-	var fields map[string]jsontext.Value
-	if err := json.Unmarshal([]byte(text), &fields); err != nil {
-		return nil, err
+func (values attributes) readField(decoder *jsontext.Decoder) error {
+	key, err := decoder.ReadToken()
+	if err != nil {
+		return err
 	}
-	values := make(map[string]string, len(fields))
-	for name, field := range fields {
-		var value string
-		switch field.Kind() {
-		case jsontext.KindNull:
-		case jsontext.KindString:
-			if err := json.Unmarshal(field, &value); err != nil {
-				return nil, err
-			}
-		default:
-			value = string(field)
-		}
-		values[name] = value
+	name := key.String()
+
+	if decoder.PeekKind() == jsontext.KindString {
+		text, err := decoder.ReadToken()
+		values[name] = text.String()
+		return err
 	}
-	return values, nil
+	value, err := decoder.ReadValue()
+	values[name] = string(value)
+	if value.Kind() == jsontext.KindNull {
+		values[name] = ""
+	}
+	return err
 }
 
 // addAttributes adds the values of one row to its object.
-func (a *assembler) addAttributes(c systemCatalog, o *Object, values attributes) {
-	readable := maps.Clone(values.stored)
+func (a *assembler) addAttributes(c systemCatalog, r row) {
+	o := a.objects[r.Address]
+	readable := maps.Clone(r.Stored)
 	for _, key := range c.ForeignKeys {
-		a.replaceReferences(key, o, values.stored, readable)
+		a.replaceReferences(key, o, r.Stored, readable)
 	}
-	maps.Copy(readable, values.readable)
+	maps.Copy(readable, r.Readable)
 
 	var suffix string
 	for _, column := range c.furtherKey() {
@@ -188,7 +179,7 @@ func (a *assembler) addAttributes(c systemCatalog, o *Object, values attributes)
 			continue
 		}
 		o.Attributes[name+suffix] = value
-		o.stored[name+suffix] = cmp.Or(values.stored[name], value)
+		o.stored[name+suffix] = cmp.Or(r.Stored[name], value)
 	}
 }
 
