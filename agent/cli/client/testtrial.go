@@ -45,7 +45,8 @@ type TrialTest struct {
 	TrialFlags
 	Instance     string
 	Isolate      bool              // the host must be able to isolate the restored database
-	NeedsOneCopy bool              // the test runs a script, and no check or second test follows
+	TestsFiles   bool              // the test runs migration files, without a check of the application
+	TestsCommand bool              // the same for a tool's command
 	AddRemark    func(text string) // adds to the report what its reader must know about the trial
 
 	RunDirectly func(driver.Tester)
@@ -124,7 +125,8 @@ func (c testCommand) runTrial(ctx context.Context, t terminal.Streams, trial Tri
 	progress := t
 	progress.Err = out.progress
 	err = trial(ctx, progress, TrialTest{TrialFlags: c.TrialFlags, Instance: c.Instance, Isolate: c.Isolate,
-		NeedsOneCopy: c.Migration != "" && c.Check == "" && c.WriteSafer == "",
+		TestsFiles:   c.Migration != "" && c.Check == "",
+		TestsCommand: c.hasProgram() && c.Check == "",
 		AddRemark:    func(text string) { test.Remarks = append(test.Remarks, text) },
 		RunDirectly:  func(tester driver.Tester) { printReport(test.RunOn(ctx, tester)) },
 		RunOnAgent:   func(dsn string) { printReport(test.Run(ctx, ConnectionFlags{DSN: dsn})) }})

@@ -70,7 +70,8 @@ func Trial(version Version) client.Trial {
 		options := c.options(t, version)
 		options.Backup = test.Backup
 		options.Clone = test.Clone
-		options.NeedsOneCopy = test.NeedsOneCopy
+		options.TestsFiles = test.TestsFiles
+		options.TestsCommand = test.TestsCommand
 		if test.Dump != "" {
 			options.Database = cmp.Or(test.Database, defaultDatabase)
 		}

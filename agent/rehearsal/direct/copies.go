@@ -8,52 +8,93 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
 )
 
+// testsInPlace is the number of tests for which restoring the source again is preferred to keeping a second copy. It covers a
+// migration and its safer form. A longer series is faster with copies.
+const testsInPlace = 2
+
+// InPlace says when a test gets the original itself instead of a copy.
+type InPlace struct {
+	IsAllowed   bool // if the disk has no room for a copy
+	IsPreferred bool // also if it has room; this needs Restore
+
+	// Restore creates the original again for a further test, and stops it. It is nil if the source can be read only once.
+	Restore func(context.Context) error
+}
+
 // Copies implements rehearsal.Instances for one server, whatever name a test gives.
 type Copies struct {
 	supervisor
 	original host.Lease
+	inPlace  InPlace
 
 	mu        sync.Mutex
-	count     int
-	isInPlace bool         // the one test gets the original itself
+	count     int          // of the copies and the tests in place
 	first     *host.Server // made by Start and not used yet
+	isInPlace bool         // the next test gets the original
+	isChanged bool         // a test has got the original
+	isInUse   atomic.Bool  // that test has not released it
 
 	removing sync.WaitGroup // the copies that tests have released
 }
 
 // NewCopies takes a stopped server, and removes the copies that a killed run has left beside it. out receives the progress.
-func NewCopies(ctx context.Context, original *host.Server, out io.Writer) (*Copies, error) {
+func NewCopies(ctx context.Context, original *host.Server, inPlace InPlace, out io.Writer) (*Copies, error) {
 	names, err := original.Host.Servers(ctx)
 	for _, name := range names {
 		if name != original.ID {
 			err = errors.Join(err, original.Sibling(name).Remove(ctx))
 		}
 	}
-	return &Copies{original: host.Lease{Server: original}, supervisor: supervisor{out}}, err
+	return &Copies{original: host.Lease{Server: original}, inPlace: inPlace, supervisor: supervisor{out}}, err
 }
 
-// Start starts the original. It first makes the copy that every test needs, because that of a stopped server needs no recovery.
-// If isInPlace is set, a single test changes the original instead.
-func (c *Copies) Start(ctx context.Context, isInPlace bool) (err error) {
-	if c.isInPlace = isInPlace; isInPlace {
-		return c.original.Start(ctx)
+// Start starts the original. Unless the next test changes that, it first makes the copy for that test, because the copy of a
+// stopped server needs no recovery.
+func (c *Copies) Start(ctx context.Context) (err error) {
+	c.isInPlace = c.inPlace.IsPreferred && c.count < testsInPlace
+	if !c.isInPlace {
+		c.first, err = c.copyFiles(ctx)
+		c.isInPlace = c.inPlace.IsAllowed && sqlerr.Code(err) == sqlerr.DiskFull
 	}
-	if c.first, err = c.copyFiles(ctx); err != nil {
+	if err != nil && !c.isInPlace {
 		return err
 	}
 	return c.original.Start(ctx)
 }
 
+// renew replaces an original that a test has changed. The caller holds c.mu.
+func (c *Copies) renew(ctx context.Context) error {
+	if !c.isChanged {
+		return nil
+	}
+	if c.isInUse.Load() || c.inPlace.Restore == nil {
+		return errOnlyCopy
+	}
+
+	fmt.Fprintln(c.out, "restoring the database again for a further test")
+	if err := c.original.Remove(ctx); err != nil {
+		return err
+	}
+	if err := c.inPlace.Restore(ctx); err != nil {
+		return err
+	}
+	if err := c.Start(ctx); err != nil {
+		return err
+	}
+	c.isChanged = false
+	return nil
+}
+
 // Describe sets what the tests learn about the original, and the settings that its copies get. It must precede them.
 func (c *Copies) Describe(details host.Details, settings map[string]string) {
 	c.original.Details = details
-	c.original.IsOnlyCopy = c.isInPlace
 	c.original.Release = func() {}
 	c.original.Spec.Settings = settings
 }
@@ -75,11 +116,11 @@ func (c *Copies) remove(ctx context.Context, server *host.Server) {
 	c.removing.Go(func() { _ = server.Remove(context.WithoutCancel(ctx)) })
 }
 
-func (c *Copies) Use(context.Context, string) (*host.Lease, error) {
+func (c *Copies) Use(ctx context.Context, _ string) (*host.Lease, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.isInPlace && c.count > 0 {
-		return nil, errOnlyCopy
+	if err := c.renew(ctx); err != nil {
+		return nil, err
 	}
 	return new(c.original), nil
 }
@@ -87,6 +128,9 @@ func (c *Copies) Use(context.Context, string) (*host.Lease, error) {
 func (c *Copies) Copy(ctx context.Context, _ string) (_ *host.Lease, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if err := c.renew(ctx); err != nil {
+		return nil, err
+	}
 	if c.isInPlace {
 		return c.takeOriginal(ctx)
 	}
@@ -111,13 +155,20 @@ func (c *Copies) Copy(ctx context.Context, _ string) (_ *host.Lease, err error) 
 
 // takeOriginal restarts the original with the settings of a copy.
 func (c *Copies) takeOriginal(ctx context.Context) (*host.Lease, error) {
-	if c.count++; c.count > 1 {
-		return nil, errOnlyCopy
-	}
 	if err := c.original.Stop(ctx); err != nil {
 		return nil, err
 	}
-	return new(c.original), c.original.Start(ctx)
+	if err := c.original.Start(ctx); err != nil {
+		return nil, err
+	}
+
+	c.count++
+	c.isChanged = true
+	c.isInUse.Store(true)
+	taken := new(c.original)
+	taken.IsOnlyCopy = true
+	taken.Release = func() { c.isInUse.Store(false) }
+	return taken, nil
 }
 
 func (c *Copies) copyFiles(ctx context.Context) (*host.Server, error) {

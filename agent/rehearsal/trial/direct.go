@@ -35,9 +35,6 @@ const (
 	originalServer = "original"
 	// connections is the number of sessions that the load and the user's commands may open together.
 	connections = 90
-	// inPlaceSize is the size from which a test does without a second copy if it can. Below it, the copy is faster than
-	// recording the state before the migration.
-	inPlaceSize = 1 << 30
 	// reportRetention limits the reports in a directory that is kept. Nothing reads them.
 	reportRetention = time.Hour
 )
@@ -74,17 +71,16 @@ func (c trial) runDirectly(ctx context.Context, dir string, kept *keptDirectory,
 		return err
 	}
 	d.original.Spec.Settings = serverSettings(size)
-	copies, err := direct.NewCopies(ctx, d.original, c.Out)
+	inPlace, err := d.chooseInPlace(ctx, size)
+	if err != nil {
+		return err
+	}
+	copies, err := direct.NewCopies(ctx, d.original, inPlace, c.Out)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, copies.Close(context.WithoutCancel(ctx), kept != nil)) }()
-	disk, err := d.host.Disk(ctx)
-	if err != nil {
-		return err
-	}
-	isCopyCostly := !disk.Reflinks && size >= inPlaceSize || c.avoidsCopy
-	if err := copies.Start(ctx, isCopyCostly && c.NeedsOneCopy && kept == nil); err != nil {
+	if err := copies.Start(ctx); err != nil {
 		return err
 	}
 

@@ -18,11 +18,19 @@ const inPlaceSQL = `CREATE ROLE deploy; GRANT CREATE ON SCHEMA public TO deploy;
 	INSERT INTO orders SELECT i, 'note' || i, i % 2 = 0 FROM generate_series(1, 500) i;
 	CREATE VIEW paid AS SELECT id FROM orders WHERE is_paid; RESET ROLE`
 
-func TestLargeDatabaseIsTestedWithoutASecondCopy(t *testing.T) {
+func TestLargeDatabaseIsTestedInPlaceAndRestoredAgainForFurtherTests(t *testing.T) {
 	server := pgtest.Start(t)
 	server.Exec(t, "postgres", inPlaceSQL)
 	dir := pgtest.Dir(t)
 	t.Setenv("TMPDIR", dir)
+	dump := filepath.Join(dir, "dump.sql")
+	text, err := server.Command(t.Context(), "pg_dump").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(dump, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	migration := filepath.Join(dir, "migration.sql")
 	const script = `SET lock_timeout = '1s'; UPDATE orders SET note = NULL WHERE id <= 7;
 		CREATE OR REPLACE VIEW paid AS SELECT id FROM orders WHERE is_paid AND id <> 444`
@@ -35,29 +43,41 @@ func TestLargeDatabaseIsTestedWithoutASecondCopy(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	options := Options{Dump: server.DSN("postgres", "postgres"), Database: "shop", NeedsOneCopy: true, avoidsCopy: true,
+	options := Options{Dump: dump, Database: "shop", TestsFiles: true, avoidsCopy: true,
 		Out: io.Discard, Err: io.Discard, Logger: slog.New(slog.DiscardHandler), BeforeForcedExit: func(context.Context, func()) {}}
-	var causes string
 	run := func(tester driver.Tester) {
-		servers, _ := filepath.Glob(filepath.Join(dir, "foreshadow-*", serversDir, "data", "*", "PG_VERSION"))
-		report, err := test.RunOn(t.Context(), tester)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, f := range report.Findings {
-			causes += f.Cause + "\n"
-		}
-		if len(servers) != 1 {
-			t.Errorf("servers = %v, want only the original", servers)
+		for i, wantServers := range []int{1, 1, 2} { // the third test gets a copy
+			conn, err := tester.Connect(t.Context(), "trial")
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = conn.Close(t.Context())
+			servers, _ := filepath.Glob(filepath.Join(dir, "foreshadow-*", serversDir, "data", "*", "PG_VERSION"))
+			if len(servers) != wantServers {
+				t.Errorf("servers of test %d = %v, want %d", i+1, servers, wantServers)
+			}
+
+			causes := causesOf(t, test, tester)
+			for _, want := range []string{"7 of 500 values are emptied", "finds 249 rows instead of 250"} {
+				if !strings.Contains(causes, want) {
+					t.Errorf("causes of test %d = %s\nwant %q", i+1, causes, want)
+				}
+			}
 		}
 	}
 	if err := RunTest(t.Context(), options, Test{AddRemark: func(string) {}, Directly: run}); err != nil {
 		t.Fatal(err)
 	}
+}
 
-	for _, want := range []string{"7 of 500 values are emptied", "finds 249 rows instead of 250"} {
-		if !strings.Contains(causes, want) {
-			t.Errorf("causes = %s\nwant %q", causes, want)
-		}
+func causesOf(t *testing.T, test driver.Test, tester driver.Tester) (causes string) {
+	t.Helper()
+	report, err := test.RunOn(t.Context(), tester)
+	if err != nil {
+		t.Fatal(err)
 	}
+	for _, f := range report.Findings {
+		causes += f.Cause + "\n"
+	}
+	return causes
 }

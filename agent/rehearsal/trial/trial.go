@@ -43,7 +43,8 @@ type Options struct {
 	Isolate  bool     // refuse Dump and Init if the temporary primary could reach other servers
 	LoadFrom []string // servers or files with the statements of production
 
-	NeedsOneCopy bool // the only test runs a script, and no check or second test follows
+	TestsFiles   bool // the test runs migration files, without a check of the application
+	TestsCommand bool // the same for a tool's command
 	avoidsCopy   bool // lets tests treat any database as a large one
 
 	Instance string   // name of the first instance
