@@ -29,10 +29,10 @@
   UNION SELECT 'pg_class'::regclass, inhrelid, 0 FROM pg_inherits JOIN affected ON rel = inhparent
   UNION SELECT 'pg_proc'::regclass, routine, 0 FROM routines
   UNION SELECT 'pg_proc'::regclass, callee, 0 FROM routines JOIN calls USING (routine) WHERE callee >= 16384
-), state AS ( -- a restore moves parentheses and casts
+), state AS ( -- A restore moves parentheses and casts. A newer server has fewer qualifiers in views, and more objects.
   SELECT o.type || ' ' || o.identity AS object, hashtext(regexp_replace(concat(o.identity, CASE class::text
     WHEN 'pg_constraint' THEN pg_get_constraintdef(id)
-    WHEN 'pg_rewrite' THEN pg_get_ruledef(id)
+    WHEN 'pg_rewrite' THEN regexp_replace(pg_get_ruledef(id), '(\w+|"[^"]+")[.]', '', 'g')
     WHEN 'pg_statistic_ext' THEN pg_get_statisticsobjdef(id)
     WHEN 'pg_attrdef' THEN (SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE oid = id)
     WHEN 'pg_proc' THEN (SELECT concat(prosrc, pg_get_function_result(id)) FROM pg_proc WHERE oid = id)
@@ -43,10 +43,11 @@
       SELECT concat(format_type(atttypid, atttypmod), attnotnull, attidentity, CASE relkind WHEN 'v' THEN reloptions END, ARRAY(
         SELECT concat(grantee::regrole, privilege_type)
         FROM aclexplode(attacl || CASE WHEN relkind IN ('v', 'm') THEN nullif(relacl, '{}') END)
-        WHERE grantee <> relowner ORDER BY 1))
+        WHERE grantee <> relowner AND privilege_type <> 'MAINTAIN' ORDER BY 1))
       FROM pg_attribute JOIN relations c ON c.oid = attrelid WHERE (attrelid, attnum) = (id, part))) END),
     '[()]|::text([[][]])?', '', 'g')) AS hash
   FROM objects, pg_identify_object(class, id, part) o
   WHERE o.identity !~ '^wide_filled on ' AND o.type <> 'type'
+    AND NOT EXISTS (SELECT FROM pg_constraint WHERE (tableoid, oid, contype) = (class, id, 'n'))
     AND NOT EXISTS (SELECT FROM pg_index WHERE class = 'pg_class'::regclass AND indexrelid = id AND NOT indisvalid)
 )

@@ -100,8 +100,10 @@
     CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END)
   FROM replaced_relations r, pg_default_acl, aclexplode(defaclacl) WHERE defaclobjtype IN ('r', 'S') AND grantee <> relowner
   UNION
-  SELECT 1, format('GRANT %s%s ON %s TO %s%s;', privilege_type, ' (' || quote_ident(name) || ')', oid::regclass,
-    CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END, CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END)
+  SELECT 1, format(CASE privilege_type -- production's server may be older than this one
+      WHEN 'MAINTAIN' THEN 'IF current_setting(''server_version_num'')::int >= 170000 THEN EXECUTE %L; END IF;' ELSE '%s;' END,
+    format('GRANT %s%s ON %s TO %s%s', privilege_type, ' (' || quote_ident(name) || ')', oid::regclass,
+      CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END, CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END))
   FROM (SELECT oid, NULL::name, relacl, relowner FROM replaced_relations
     UNION ALL SELECT attrelid, attname, attacl, 0 FROM replaced_columns) o (oid, name, acl, owner), aclexplode(acl)
   WHERE grantee <> owner
