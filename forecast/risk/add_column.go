@@ -52,7 +52,7 @@ func (a *alteration) addColumn(c *pg.AlterTableCmd) change {
 	switch {
 	case e.Rewrite && !a.saferValue(c) && !a.saferIdentity(def):
 		a.step.note("add the column without a value, fill it in batches, then set default, sequence or constraint")
-	case !e.Rewrite && (e.Builds > 0 || e.Scan) && a.r.Kind != kindPartitionedTable:
+	case !e.Rewrite && (e.Builds > 0 || e.Scan):
 		a.saferColumnConstraints(c)
 	}
 	return each(e, true)
@@ -174,10 +174,10 @@ func (a *alteration) saferColumnConstraints(c *pg.AlterTableCmd) {
 		switch con.Contype {
 		case pg.ConstrType_CONSTR_UNIQUE:
 			con.Keys = column
-			a.saferKey(con, nil)
+			a.saferKey(con, nil) // a partitioned table allows no such key, which lacks its partition key
 		case pg.ConstrType_CONSTR_FOREIGN:
 			con.FkAttrs = column
-			a.saferConstraint(con, def.Colname, "fkey")
+			a.saferForeignKey(con)
 		default:
 			a.saferConstraint(con, append(columnsOf(con.RawExpr), "check")...)
 		}

@@ -20,6 +20,8 @@ type alteration struct {
 	taken   *[]string       // as in classifier
 	cmds    []*pg.Node
 
+	listsAllPartitions bool // as in classifier
+
 	moved []*pg.Node // subcommands folded into another one's safer alternative
 	apart bool       // a safer alternative conflicts with other subcommands on its column
 }
@@ -48,7 +50,8 @@ func (k *classifier) alterTable(n *pg.AlterTableStmt) {
 	case r.Kind == kindCompositeType:
 		k.alterAttributes(n, r)
 	default:
-		a := alteration{catalog: k.catalog, r: r, rv: n.Relation, st: k.st, step: k.step, made: k.made, taken: &k.taken, cmds: n.Cmds}
+		a := alteration{catalog: k.catalog, r: r, rv: n.Relation, st: k.st, step: k.step, made: k.made, taken: &k.taken, cmds: n.Cmds,
+			listsAllPartitions: k.listsAllPartitions}
 		a.apply()
 	}
 }
@@ -92,8 +95,8 @@ func (a *alteration) completeSafer(eased []bool, heavy bool) {
 	for i, c := range a.cmds {
 		if !eased[i] && !slices.Contains(a.moved, c) {
 			rest = append(rest, c)
+			drops = drops || c.GetAlterTableCmd().Subtype == pg.AlterTableType_AT_DropColumn
 		}
-		drops = drops || c.GetAlterTableCmd().Subtype == pg.AlterTableType_AT_DropColumn
 	}
 
 	if a.st.newer.any() { // newer syntax cannot be deparsed
@@ -119,7 +122,10 @@ func (a *alteration) isMoved(c *pg.AlterTableCmd) bool {
 
 // with returns the statement with its subcommands replaced.
 func (a *alteration) with(cmds ...*pg.Node) []string {
-	return a.st.changed(func(n *pg.Node) { n.GetAlterTableStmt().Cmds = cmds })
+	return a.st.changed(func(n *pg.Node) {
+		n.GetAlterTableStmt().Relation = a.rv
+		n.GetAlterTableStmt().Cmds = cmds
+	})
 }
 
 // objectName returns an object type's SQL keyword.

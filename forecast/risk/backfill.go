@@ -28,33 +28,21 @@ END`
 // batched returns the steps that run an UPDATE or a DELETE in short transactions, or the reason why there are none.
 func (c *Catalog) batched(st *statement) (steps []string, obstacle string) {
 	update, deletion := st.node.GetUpdateStmt(), st.node.GetDeleteStmt()
-	var target *pg.RangeVar
-	var assigned []string
-	switch {
-	case update != nil && update.WithClause == nil && update.ReturningList == nil:
-		target = update.Relation
-		assigned = collect(update.TargetList, func(n *pg.Node) string { return n.GetResTarget().Name })
-	case deletion != nil && deletion.WithClause == nil && deletion.ReturningList == nil:
-		target = deletion.Relation
-	default:
-		return nil, "only an UPDATE or a DELETE without WITH and RETURNING can run in batches"
+	target := cmp.Or(update.GetRelation(), deletion.GetRelation())
+	hasOtherWrite := slices.ContainsFunc(nodes[*pg.CommonTableExpr](st.node), func(e *pg.CommonTableExpr) bool {
+		return e.Ctequery.GetSelectStmt() == nil
+	})
+	if target == nil || hasOtherWrite || update.GetReturningList() != nil || deletion.GetReturningList() != nil {
+		return nil, "only a single UPDATE or DELETE without RETURNING can run in batches"
 	}
 
-	table := c.named(target)
-	key := table.batchKey(assigned)
-	isOwnValue := func(c *pg.ColumnRef) bool {
-		isOfTarget := len(c.Fields) == 1 || pgquery.Last(c.Fields[:len(c.Fields)-1]) == aliasOf(target)
-		return isOfTarget && slices.Contains(assigned, pgquery.Last(c.Fields))
-	}
-	usesOwnValue := func(n *pg.Node) bool { return slices.ContainsFunc(nodes[*pg.ColumnRef](n), isOwnValue) }
-	readsTarget := func(r *pg.RangeVar) bool { return r != target && r.Relname == target.Relname }
-	switch {
-	case key == nil || st.newer.any():
+	write := rowWrite{node: st.node, target: target, table: c.named(target), assigned: assignedColumns(update)}
+	key := write.table.batchKey(write.assigned)
+	if key == nil || st.newer.any() {
 		return nil, "its table has no unique key by which to divide it into batches"
-	case slices.ContainsFunc(slices.Concat(update.GetTargetList(), update.GetFromClause()), usesOwnValue):
-		return nil, "it computes a column from its own value, so its batches could not run again; fill a new column instead"
-	case slices.ContainsFunc(nodes[*pg.RangeVar](st.node), readsTarget):
-		return nil, "it reads other rows of its table, which earlier batches would have changed"
+	}
+	if obstacle := write.obstacle(); obstacle != "" {
+		return nil, obstacle
 	}
 
 	loop := quote.Fill(batchesSQL, quote.Fields{"table": written(target), "key": quote.List(key, ident),
@@ -63,6 +51,11 @@ func (c *Catalog) batched(st *statement) (steps []string, obstacle string) {
 
 	// Otherwise autovacuum would start, and would not yield its lock within a short lock_timeout.
 	return []string{"DO " + online.DollarQuote(loop) + ";", "VACUUM (ANALYZE, TRUNCATE false) " + written(target) + ";"}, ""
+}
+
+// assignedColumns returns the columns that an UPDATE sets. update may be nil.
+func assignedColumns(update *pg.UpdateStmt) []string {
+	return collect(update.GetTargetList(), func(n *pg.Node) string { return n.GetResTarget().Name })
 }
 
 func aliasOf(table *pg.RangeVar) string { return cmp.Or(table.Alias.GetAliasname(), table.Relname) }

@@ -71,6 +71,8 @@ type Relation struct {
 	// Least is a lower bound on the row count. It is set only if all rows that the script updates or deletes were
 	// copied.
 	Least int `json:"-"`
+
+	freed []string // names of constraints and indexes that earlier statements drop
 }
 
 // Column is a row of pg_attribute.
@@ -482,6 +484,10 @@ func (r *Relation) index(name string) (Index, bool) {
 
 func (r *Relation) constraint(name string) (Constraint, bool) {
 	return first(r.Constraints, func(c Constraint) bool { return c.Name == name })
+}
+
+func (r *Relation) primaryKey() (Index, bool) {
+	return first(r.Indexes, func(i Index) bool { return i.Primary })
 }
 
 // keyOf returns the primary key or unique constraint that an index backs, or nil.

@@ -49,9 +49,22 @@ func (a *alteration) nameOf(con *pg.Constraint, words ...string) string {
 	if con.Conname != "" {
 		return con.Conname
 	}
-	name := a.r.freeName(a.rv.Relname, words, *a.taken)
+	table := *a.r
+	table.freed = slices.Concat(table.freed, a.r.constraintsDroppedBy(a.cmds))
+	name := table.freeName(a.rv.Relname, words, *a.taken)
 	*a.taken = append(*a.taken, name)
 	return name
+}
+
+// constraintsDroppedBy returns the names of the constraints that subcommands drop, directly or with a column.
+func (r *Relation) constraintsDroppedBy(cmds []*pg.Node) []string {
+	isDropped := func(c Constraint) bool {
+		return slices.ContainsFunc(collect(cmds, (*pg.Node).GetAlterTableCmd), func(cmd *pg.AlterTableCmd) bool {
+			return cmd.Subtype == pg.AlterTableType_AT_DropConstraint && cmd.Name == c.Name ||
+				cmd.Subtype == pg.AlterTableType_AT_DropColumn && slices.Contains(r.names(c.Columns), cmd.Name)
+		})
+	}
+	return collect(where(r.Constraints, isDropped), func(c Constraint) string { return c.Name })
 }
 
 // replacing returns a statement that adds a constraint and drops the ones that it replaces, so that the table always
@@ -66,6 +79,11 @@ func (a *alteration) replacing(con *pg.Constraint, name string) []string {
 	cmds := where(a.cmds, func(c *pg.Node) bool {
 		cmd := c.GetAlterTableCmd()
 		old, ok := a.r.constraint(cmd.Name)
+		if cmd.Subtype == pg.AlterTableType_AT_DropColumn { // it takes its keys along
+			column, exists := a.r.column(cmd.Name)
+			isKeyColumn := exists && slices.ContainsFunc(a.r.indexesOn(column.Number), func(i Index) bool { return i.Unique })
+			return con.Indexname != "" && isKeyColumn && !a.touched(cmd) && !slices.Contains(a.moved, c)
+		}
 		return cmd.Subtype == pg.AlterTableType_AT_DropConstraint && ok && !slices.Contains(a.moved, c) &&
 			(cmd.Name == name || slices.Contains(replaceable[con.Contype], old.Type))
 	})
@@ -97,8 +115,8 @@ func (a *alteration) addForeignKey(con *pg.Constraint) change {
 		}
 		a.step.on(Effect{Lock: ShareRowExclusive, Scan: scans && other.stored()}, a.catalog.partitions(other)...)
 	}
-	if scans && (!partitioned || a.catalog.Version >= 18) {
-		a.saferConstraint(con, append(pgquery.Strings(con.FkAttrs), "fkey")...)
+	if scans {
+		a.saferForeignKey(con)
 	}
 	return change{lock: ShareRowExclusive, recurse: partitioned,
 		work: func(*Relation) Effect { return Effect{Scan: scans, Check: scans} }}
@@ -107,7 +125,11 @@ func (a *alteration) addForeignKey(con *pg.Constraint) change {
 // hasForeignKey reports whether a table has a valid foreign key to another with the same definition as con.
 func (r *Relation) hasForeignKey(con *pg.Constraint, other *Relation) bool {
 	form := func(c *pg.Constraint) string {
-		return fmt.Sprintf("%q %q %s %s %s %t %t", pgquery.Strings(c.FkAttrs), pgquery.Strings(c.PkAttrs), c.FkMatchtype,
+		referenced := pgquery.Strings(c.PkAttrs)
+		if key, exists := other.primaryKey(); exists && len(referenced) == 0 {
+			referenced = other.names(key.Columns)
+		}
+		return fmt.Sprintf("%q %q %s %s %s %t %t", pgquery.Strings(c.FkAttrs), referenced, c.FkMatchtype,
 			c.FkUpdAction, c.FkDelAction, c.Deferrable, c.Initdeferred)
 	}
 	return slices.ContainsFunc(r.Constraints, func(c Constraint) bool {
@@ -150,13 +172,15 @@ func (a *alteration) useIndex(con *pg.Constraint) change {
 
 func (a *alteration) addKey(con *pg.Constraint) change {
 	nullable := a.nullable(con, pgquery.Strings(con.Keys))
-	if a.r.Kind == kindPartitionedTable {
-		a.step.note("of a partitioned table: add it to ONLY the parent, build each partition's unique index concurrently, " +
-			"add the constraint USING INDEX there, and ALTER INDEX ... ATTACH PARTITION")
-	} else {
-		a.saferKey(con, nullable)
-	}
 	e := Effect{Builds: 1}
+	switch {
+	case a.r.Kind != kindPartitionedTable:
+		a.saferKey(con, nullable)
+	case slices.ContainsFunc(a.catalog.tree(a.r, false), func(t *Relation) bool { return t.stored() && !t.hasAdoptableKey(con) }):
+		a.saferPartitionedKey(proto.CloneOf(con), nullable)
+	default:
+		e = Effect{}
+	}
 	if a.st.newer.overlaps {
 		e.Method = "gist"
 	}
@@ -167,18 +191,21 @@ func (a *alteration) addKey(con *pg.Constraint) change {
 	return ch
 }
 
+func (a *alteration) nameOfKey(con *pg.Constraint) string {
+	if con.Contype == pg.ConstrType_CONSTR_PRIMARY {
+		return a.nameOf(con, "pkey")
+	}
+	return a.nameOf(con, slices.Concat(pgquery.Strings(con.Keys), pgquery.Strings(con.Including), []string{"key"})...)
+}
+
 // saferKey suggests building the key's index concurrently, and taking the lock only to attach it.
 func (a *alteration) saferKey(con *pg.Constraint, nullable []string) {
 	columns := pgquery.Strings(con.Keys)
-	words := slices.Concat(columns, pgquery.Strings(con.Including), []string{"key"})
-	if con.Contype == pg.ConstrType_CONSTR_PRIMARY {
-		words = []string{"pkey"}
-	}
 	element := func(name string) *pg.Node {
 		return &pg.Node{Node: &pg.Node_IndexElem{IndexElem: &pg.IndexElem{Name: name,
 			Ordering: pg.SortByDir_SORTBY_DEFAULT, NullsOrdering: pg.SortByNulls_SORTBY_NULLS_DEFAULT}}}
 	}
-	name := a.nameOf(con, words...)
+	name := a.nameOfKey(con)
 	index := name
 	if _, taken := a.r.index(name); taken { // taken by the key being replaced
 		index = withSuffix(name, "_new")

@@ -26,7 +26,6 @@ func (k *classifier) rename(n *pg.RenameStmt) {
 	}
 
 	lock, recurse := AccessExclusive, false
-	table, is := written(n.Relation), ident(n.Newname)
 	switch n.RenameType {
 	case pg.ObjectType_OBJECT_INDEX:
 		lock = ShareUpdateExclusive
@@ -37,9 +36,7 @@ func (k *classifier) rename(n *pg.RenameStmt) {
 		}
 		k.step.Reshaped = r
 		k.step.breaks(nameBreak(r, n.Subname, n.Newname))
-		k.step.suggest("-- expand and contract: ALTER TABLE " + table + " ADD COLUMN " + is +
-			" of the same type; a trigger keeps both alike; fill it in batches; move the clients; ALTER TABLE " +
-			table + " DROP COLUMN " + ident(n.Subname))
+		k.step.suggest("-- " + strings.Join(replacementSteps(ident(n.Subname), ident(n.Newname)), "; "))
 	case pg.ObjectType_OBJECT_TABLE, pg.ObjectType_OBJECT_VIEW, pg.ObjectType_OBJECT_MATVIEW,
 		pg.ObjectType_OBJECT_SEQUENCE, pg.ObjectType_OBJECT_FOREIGN_TABLE:
 		if r.Table != nil && r.Kind != kindSequence { // ALTER TABLE on an index

@@ -28,7 +28,8 @@ type Migration struct {
 type Rewrite struct {
 	// Parts run in order, and outside a transaction. After an interruption, the current part can run again from its start.
 	Parts []string
-	// Remaining says which statements still block, and why. Without Parts, nothing could be improved.
+	// Remaining says which statements still block, and why. Without Parts, nothing could be improved. If only a change to the
+	// application helps, further lines give the steps, as in "deployment 2, application: ...".
 	Remaining []string
 }
 
@@ -78,22 +79,15 @@ func (m Migration) Rewrite(ctx context.Context, query querier) (Rewrite, error) 
 }
 
 func (r *rewriter) rewriteTransaction(units []*unit) {
-	units = r.mergeRewrites(units)
-	for _, u := range units {
-		r.classify(u)
-	}
+	units = r.mergeRewrites(withSingleAdditions(units))
 	r.hasBackfill = false
 
 	if write, reason := needsOneTransaction(units); write != nil {
-		if slices.ContainsFunc(units, func(u *unit) bool { return u.duration > r.MaxBlock }) {
-			r.keepBlocking(write, reason)
-		}
-		r.out.add(units...)
-		r.out.commit()
+		r.keepTogether(units, write, reason)
 		return
 	}
 
-	units = r.prepareBackfills(withSessionSettings(units))
+	units = postponeKeyRemovals(r.prepareBackfills(withSessionSettings(units)))
 	for len(units) > 0 {
 		n := r.boundLength(units)
 		r.rewriteBound(units[:n])
@@ -102,13 +96,24 @@ func (r *rewriter) rewriteTransaction(units []*unit) {
 	r.out.commit()
 }
 
+// keepTogether leaves statements in one transaction, because of one of them.
+func (r *rewriter) keepTogether(units []*unit, cause *unit, reason string) {
+	if totalDuration(units) > r.MaxBlock {
+		r.keepBlocking(cause, reason)
+	}
+	r.earlier = append(r.earlier, units...)
+	r.out.add(units...)
+	r.out.commit()
+}
+
 // classify applies the rules with the catalog from before the migration. They find nothing on a table that it creates.
 func (r *rewriter) classify(u *unit) {
-	u.isSlow = u.duration > r.MaxBlock/shortFormShare
-	if u.isClassified { // it would get new generated names
-		return
+	catalog := r.classifier.catalog
+	u.keyRemoval = catalog.keyRemovalOf(u)
+	if !u.isGenerated {
+		catalog.freeNames(u)
+		defer catalog.followRename(u.node.GetRenameStmt())
 	}
-	u.isClassified = true
 
 	if drop := u.node.GetDropStmt(); drop.GetRemoveType() == pg.ObjectType_OBJECT_INDEX {
 		r.droppedIndexes = append(r.droppedIndexes, collect(drop.Objects, droppedName)...)
@@ -117,6 +122,9 @@ func (r *rewriter) classify(u *unit) {
 		u.statement = u.edited(func(n *pg.Node) { r.nameIndex(n.GetIndexStmt()) })
 	}
 	_ = r.classifier.classify(u.statement, &u.step) // an incomplete classifier has no errors
+	if u.isWrite() {
+		u.step.Safer, u.obstacle = catalog.batched(u.statement)
+	}
 }
 
 // nameIndex gives an index the name that PostgreSQL would choose. It removes IF NOT EXISTS if the name has become free.
@@ -131,6 +139,10 @@ func (r *rewriter) nameIndex(index *pg.IndexStmt) {
 
 // rewriteBound keeps statements in one transaction. Their index builds move before it, and their scans and backfills after it.
 func (r *rewriter) rewriteBound(units []*unit) {
+	if r.rewriteKeyExchange(units) {
+		return
+	}
+
 	var before, together, after []*unit
 	for _, u := range units {
 		steps := r.replace(u)
@@ -139,6 +151,8 @@ func (r *rewriter) rewriteBound(units []*unit) {
 			r.qualifyIfAlone(step, u.searchPath)
 			if step.script != nil || step.node.GetIndexStmt().GetConcurrent() {
 				builds = i + 1
+			} else if step.installsKey() {
+				builds = i
 			}
 		}
 
@@ -171,10 +185,7 @@ func (r *rewriter) rewriteBound(units []*unit) {
 func (r *rewriter) replace(u *unit) []*unit {
 	earlier := r.earlier
 	r.earlier = append(r.earlier, u)
-	safer, obstacle := u.step.Safer, "no form of it is known that does not block"
-	if u.isWrite() {
-		safer, obstacle = r.classifier.catalog.batched(u.statement)
-	}
+	safer, obstacle := u.step.Safer, cmp.Or(u.obstacle, "no form of it is known that does not block")
 	isScript := slices.ContainsFunc(safer, online.IsSessionSetup)
 
 	// A constraint that follows a backfill is on a large table, and must not be checked before the rows are filled.
@@ -250,10 +261,11 @@ func (r *rewriter) keepBlocking(u *unit, reason string) {
 	r.remaining = append(r.remaining, lexer.Fold(u.text, 160)+" is unchanged, because "+reason)
 }
 
-// mergeRewrites joins the slow statements that change types or add columns in one table, so that they share one backfill. A
-// statement moves only past those that do not name its table.
+// mergeRewrites classifies the statements. It joins the slow ones that change types or add columns in one table, so that they share
+// one backfill. A statement moves only past those that do not name its table.
 func (r *rewriter) mergeRewrites(units []*unit) (merged []*unit) {
 	for _, u := range units {
+		r.classify(u)
 		i := len(merged) - 1
 		for u.rewrittenTable() != "" && i >= 0 && !merged[i].names()[u.node.GetAlterTableStmt().Relation.Relname] {
 			i--
@@ -271,7 +283,7 @@ func (r *rewriter) mergeRewrites(units []*unit) (merged []*unit) {
 			merged = append(merged, u)
 			continue
 		}
-		merged[i] = &unit{statement: joined[0].statement, step: joined[0].step, isClassified: true, duration: merged[i].duration + u.duration,
+		merged[i] = &unit{statement: joined[0].statement, step: joined[0].step, isSlow: true, duration: merged[i].duration + u.duration,
 			searchPath: u.searchPath,
 			comments:   strings.TrimSpace(merged[i].comments + "\n" + u.comments)}
 	}
@@ -283,7 +295,6 @@ func (r *rewriter) canShareBackfill(earlier, later *unit) bool {
 		return false
 	}
 	rewritesTable := func(u *unit) bool {
-		r.classify(u)
 		return u.isSlow && slices.ContainsFunc(u.step.Effects, func(e Effect) bool { return e.Rewrite })
 	}
 	return rewritesTable(earlier) && rewritesTable(later)

@@ -71,9 +71,13 @@ func (u *unit) repeatableAlteration(text string) (guarded string, isGuarded bool
 		case pg.AlterTableType_AT_AttachPartition:
 			isGuarded = isGuarded && alter.Objtype == pg.ObjectType_OBJECT_INDEX
 		case pg.AlterTableType_AT_AddConstraint:
-			if len(alter.Cmds) == 1 && constraint.Indexname != "" && constraint.Indexname == constraint.Conname {
-				index := quote.Literal(nameBeside(alter.Relation, constraint.Indexname))
-				return doIf("NOT EXISTS (SELECT FROM pg_constraint WHERE conindid = "+index+"::regclass)", terminated(text)), true
+			// A key is not dropped and added again, because other constraints may have come to depend on it.
+			isKey := constraint.Contype == pg.ConstrType_CONSTR_FOREIGN || constraint.Indexname == constraint.Conname ||
+				u.installsKey() && constraint.Indexname == ""
+			hasNewName := constraint.Conname != "" && !slices.Contains(droppedNames, constraint.Conname)
+			if isKey && hasNewName && len(alter.Cmds) == len(droppedNames)+1 {
+				return doIf("NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = to_regclass("+quote.Literal(written(alter.Relation))+
+					") AND conname = "+quote.Literal(constraint.Conname)+")", terminated(text)), true
 			}
 			isValidated := constraint.Contype == pg.ConstrType_CONSTR_CHECK || constraint.Contype == pg.ConstrType_CONSTR_FOREIGN
 			isGuarded = isGuarded && isValidated && constraint.Conname != ""

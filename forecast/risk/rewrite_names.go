@@ -2,6 +2,7 @@ package risk
 
 import (
 	"slices"
+	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
@@ -43,4 +44,35 @@ func (r *rewriter) qualifyIfAlone(u *unit, path []string) {
 			}
 		}
 	})
+}
+
+// freeNames notes the constraints and indexes that a statement drops, so that a generated name can be one of theirs. The catalog
+// keeps them, because they may still exist when a replacement is built.
+func (c *Catalog) freeNames(u *unit) {
+	if table := c.named(u.node.GetAlterTableStmt().GetRelation()); table != nil {
+		table.freed = append(table.freed, table.constraintsDroppedBy(u.node.GetAlterTableStmt().Cmds)...)
+	}
+
+	drop := u.node.GetDropStmt()
+	for _, name := range dropped(drop.GetRemoveType(), drop.GetObjects()...) {
+		if index := c.relation(c.Named[name]); index != nil && index.Table != nil {
+			index.Table.freed = append(index.Table.freed, index.unqualified())
+		}
+	}
+}
+
+// followRename lets the rules find a table or a column under its new name. rename may be nil.
+func (c *Catalog) followRename(rename *pg.RenameStmt) {
+	table := c.named(rename.GetRelation())
+	switch {
+	case table == nil || table.Table != nil:
+	case rename.RenameType == pg.ObjectType_OBJECT_TABLE:
+		delete(c.Named, key(rename.Relation))
+		c.Named[key(&pg.RangeVar{Schemaname: rename.Relation.Schemaname, Relname: rename.Newname})] = table.OID
+		table.Name = strings.TrimSuffix(table.Name, rename.Relation.Relname) + rename.Newname
+	case rename.RenameType == pg.ObjectType_OBJECT_COLUMN:
+		if i := slices.IndexFunc(table.Columns, func(c Column) bool { return c.Name == rename.Subname }); i >= 0 {
+			table.Columns[i].Name = rename.Newname
+		}
+	}
 }

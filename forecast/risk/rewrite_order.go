@@ -1,7 +1,9 @@
 package risk
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
@@ -27,8 +29,8 @@ func needsOneTransaction(units []*unit) (write *unit, reason string) {
 		names := u.names()
 		for _, later := range units[i+1:] {
 			if source, isRemoved := first(removedData(later), func(name string) bool { return names[name] }); isRemoved {
-				return u, "its transaction then removes " + source + ", and writes to that would be lost meanwhile; copy the " +
-					"values with a trigger and a backfill, and remove it in a later release"
+				return u, withSteps("its transaction then removes "+source+", and writes to that would be lost meanwhile",
+					replacementSteps(source, targetOf(u)))
 			}
 			if u.node.GetUpdateStmt() == nil && u.node.GetDeleteStmt() == nil && names[emptiedTable(later)] {
 				return u, "its transaction then deletes the rows that it has copied; move each batch with one DELETE ... RETURNING"
@@ -41,6 +43,12 @@ func needsOneTransaction(units []*unit) (write *unit, reason string) {
 		}
 	}
 	return nil, ""
+}
+
+// targetOf returns the columns or the table that a statement fills.
+func targetOf(u *unit) string {
+	table := cmp.Or(u.node.GetInsertStmt().GetRelation(), u.node.GetCreateTableAsStmt().GetInto().GetRel())
+	return cmp.Or(strings.Join(assignedColumns(u.node.GetUpdateStmt()), " and "), table.GetRelname(), "its replacement")
 }
 
 // updateEvent is TRIGGER_TYPE_UPDATE of PostgreSQL.
@@ -128,7 +136,7 @@ func (r *rewriter) prepareBackfills(units []*unit) []*unit {
 // defaultsFor returns the subcommands of a statement that give a default to the columns that an UPDATE fills.
 func defaultsFor(update *pg.UpdateStmt, u *unit) (defaults []*pg.Node) {
 	alter := u.node.GetAlterTableStmt()
-	assigned := collect(update.TargetList, func(n *pg.Node) string { return n.GetResTarget().Name })
+	assigned := assignedColumns(update)
 	for _, n := range alter.GetCmds() {
 		c := n.GetAlterTableCmd()
 		if c.Subtype == pg.AlterTableType_AT_ColumnDefault && c.Def != nil && slices.Contains(assigned, c.Name) &&
@@ -147,7 +155,8 @@ func obstacleToScript(u *unit, earlier []*unit) string {
 		isNamed := func(c *pg.AlterTableCmd) bool {
 			return names[c.Name] && names[u.node.GetAlterTableStmt().Relation.Relname]
 		}
-		if other.node.GetVariableSetStmt().GetName() == "timezone" || !other.isWrite() && slices.ContainsFunc(u.subcommands(), isNamed) {
+		renamesTable := other.node.GetRenameStmt().GetNewname() == u.node.GetAlterTableStmt().Relation.Relname
+		if renamesTable || other.node.GetVariableSetStmt().GetName() == "timezone" || !other.isWrite() && slices.ContainsFunc(u.subcommands(), isNamed) {
 			return "it depends on the earlier " + lexer.Fold(other.text, 80) + "; deploy that separately"
 		}
 	}
@@ -203,7 +212,8 @@ func mayRestore(earlier, later *unit) bool {
 		return c.Subtype == pg.AlterTableType_AT_AddConstraint
 	})
 	isReplacement := addsConstraint || later.node.GetIndexStmt() != nil
-	return slices.ContainsFunc(removed, isNamed) || isReplacement && slices.ContainsFunc(tables, isNamed)
+	return slices.ContainsFunc(removed, isNamed) || isReplacement && slices.ContainsFunc(tables, isNamed) ||
+		earlier.keyRemoval.isReplacedBy(later)
 }
 
 // usesNewColumn reports whether a statement names a column that one of some earlier statements adds or renames.

@@ -38,11 +38,7 @@ func (w *partWriter) add(units ...*unit) {
 	locked := lockedBy(w.open)
 	locksAnother := len(locked) > 0 && !containsAll(locked, lockedBy(units))
 	isSeparate := slices.ContainsFunc(units, func(u *unit) bool { return u.isSlow || u.runsAlone() })
-	var duration time.Duration
-	for _, u := range slices.Concat(w.open, units) {
-		duration += u.duration
-	}
-	if locksAnother || isSeparate || duration > w.maxDuration {
+	if locksAnother || isSeparate || totalDuration(w.open)+totalDuration(units) > w.maxDuration {
 		w.commit()
 	}
 

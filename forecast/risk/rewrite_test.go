@@ -51,6 +51,19 @@ type rewriteServer struct {
 	lockTimeout time.Duration // as measured
 }
 
+// newRewriteServer creates the database "original" on a server.
+func newRewriteServer(t *testing.T, server *pgtest.Server, schema string) rewriteServer {
+	t.Helper()
+	s := rewriteServer{Server: server}
+	s.Exec(t, "postgres", "CREATE DATABASE original")
+	setup := s.connect(t, "original")
+	defer setup.Close(t.Context())
+	if _, err := setup.Exec(t.Context(), schema); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
 func (s rewriteServer) connect(t *testing.T, database string) *pgx.Conn {
 	t.Helper()
 	conn, err := pgx.Connect(t.Context(), s.DSN("postgres", database)+" application_name=psql")
@@ -147,16 +160,27 @@ func interruptions(part string) (all [][]string) {
 	return all
 }
 
+func (s rewriteServer) checkState(t *testing.T, want []string, sessions ...[]string) {
+	t.Helper()
+	if diff := cmp.Diff(want, s.stateAfter(t, sessions...)); diff != "" {
+		t.Errorf("the result of the sessions %q differs (-want +got):\n%s", sessions, diff)
+	}
+}
+
+func (s rewriteServer) checkEveryInterruption(t *testing.T, want, parts []string) {
+	t.Helper()
+	s.checkState(t, want, statementsOf(parts...))
+	for i, part := range parts {
+		for _, begun := range interruptions(part) {
+			s.checkState(t, want, append(statementsOf(parts[:i]...), begun...), statementsOf(parts[i:]...))
+		}
+	}
+}
+
 // Each migration of the file is rewritten. The result must equal that of the original, also after every interruption.
 func TestRewriteHasTheSameResultAfterEveryInterruption(t *testing.T) {
 	t.Parallel()
-	s := rewriteServer{Server: pgtest.Start(t)}
-	s.Exec(t, "postgres", "CREATE DATABASE original")
-	setup := s.connect(t, "original")
-	if _, err := setup.Exec(t.Context(), rewriteSchemaSQL); err != nil {
-		t.Fatal(err)
-	}
-	setup.Close(t.Context())
+	s := newRewriteServer(t, pgtest.Start(t), rewriteSchemaSQL)
 
 	datadriven.RunTest(t, "testdata/rewrites.test", func(t *testing.T, d *datadriven.TestData) string {
 		isOneTransaction := d.Cmd == "transaction"
@@ -170,17 +194,8 @@ func TestRewriteHasTheSameResultAfterEveryInterruption(t *testing.T) {
 			original = []string{d.Input}
 		}
 		want := s.stateAfter(t, original)
-		check := func(sessions ...[]string) {
-			if diff := cmp.Diff(want, s.stateAfter(t, sessions...)); diff != "" {
-				t.Errorf("%s: the result of the sessions %q differs (-want +got):\n%s", d.Pos, sessions, diff)
-			}
-		}
-		check(statementsOf(rewrite.Parts...))
-		for i, part := range rewrite.Parts {
-			for _, begun := range interruptions(part) {
-				check(append(statementsOf(rewrite.Parts[:i]...), begun...), statementsOf(rewrite.Parts[i:]...))
-			}
-		}
+		check := func(sessions ...[]string) { s.checkState(t, want, sessions...) }
+		s.checkEveryInterruption(t, want, rewrite.Parts)
 		if d.HasArg("sessions") { // as a tool may run them after an interruption
 			var sessions [][]string
 			for step := range strings.SplitSeq(strings.Join(rewrite.Parts, "\n"), "\n\n") {
@@ -244,14 +259,7 @@ func TestScriptFromARestoredCopyRunsOnItsOriginal(t *testing.T) {
 
 func TestRewriteKeepsTheTimeoutsOfTheMigrationAndItsRole(t *testing.T) {
 	t.Parallel()
-	s := rewriteServer{Server: pgtest.Start(t)}
-	s.Exec(t, "postgres", "CREATE DATABASE original")
-	setup := s.connect(t, "original")
-	if _, err := setup.Exec(t.Context(), "CREATE TABLE events (id int PRIMARY KEY, kind int)"); err != nil {
-		t.Fatal(err)
-	}
-	setup.Close(t.Context())
-
+	s := newRewriteServer(t, pgtest.Start(t), "CREATE TABLE events (id int PRIMARY KEY, kind int)")
 	s.lockTimeout = 70 * time.Millisecond
 	text := strings.Join(s.rewrite(t, `SET LOCAL statement_timeout = '10min' /* quick */; ALTER TABLE events ALTER kind TYPE bigint;
 		CREATE INDEX ON events (kind)`, true).Parts, "")

@@ -17,15 +17,16 @@ type unit struct {
 	comments        string // those before it
 	closingComments string // those at the end of the migration, if it is the last statement
 	duration        time.Duration
-	step            Step     // by the rules
+	step            Step // by the rules
+	keyRemoval      keyRemoval
 	searchPath      []string // that the migration has set; empty for that of its role
 
-	isClassified bool
-	isOmitted    bool // only its comments remain
-	endsPart     bool // it completes a write that a later error must not repeat
-	isSlow       bool
-	isGenerated  bool
-	script       []string // if set, the script of package online that replaces the statement
+	isOmitted   bool // only its comments remain
+	endsPart    bool // it completes a write that a later error must not repeat
+	isSlow      bool
+	isGenerated bool
+	obstacle    string   // why step has no safer alternative, if that is known
+	script      []string // if set, the script of package online that replaces the statement
 }
 
 // transactions divides the migration into its transactions. It returns the reason if their statements cannot be rearranged.
@@ -58,6 +59,7 @@ func (m Migration) transactions() (transactions [][]*unit, obstacle string) {
 			units[0].comments = comments
 			for _, u := range units {
 				u.duration = m.Duration(st.text)
+				u.isSlow = u.duration > m.MaxBlock/shortFormShare
 			}
 			transactions[len(transactions)-1] = append(transactions[len(transactions)-1], units...)
 			comments = ""
@@ -78,6 +80,13 @@ func (m Migration) transactions() (transactions [][]*unit, obstacle string) {
 	last := transactions[len(transactions)-1]
 	last[len(last)-1].closingComments = strings.TrimSpace(comments + "\n" + commentsIn(m.SQL[from:]))
 	return transactions, ""
+}
+
+func totalDuration(units []*unit) (total time.Duration) {
+	for _, u := range units {
+		total += u.duration
+	}
+	return total
 }
 
 // trailingComment matches the comment that follows a statement on its line, or else the empty string.

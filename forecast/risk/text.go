@@ -49,7 +49,8 @@ func (r *Relation) freeName(table string, words, taken []string) string {
 	for i := 1; ; i++ {
 		_, isConstraint := r.constraint(name)
 		_, isIndex := r.index(name)
-		if !isConstraint && !isIndex && !slices.Contains(taken, name) {
+		isFree := !isConstraint && !isIndex || slices.Contains(r.freed, name)
+		if isFree && !slices.Contains(taken, name) {
 			return name
 		}
 		name = objectNameOf(table, columns, label+strconv.Itoa(i))

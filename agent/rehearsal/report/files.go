@@ -23,7 +23,7 @@ type Files struct {
 type SaferMigration struct {
 	Files     []migrations.File `json:"files"`
 	Usage     string            `json:"usage,omitempty"`
-	Remaining []string          `json:"remaining,omitempty"` // statements that still block, with the reasons
+	Remaining []string          `json:"remaining,omitempty"` // as in risk.Rewrite
 	Tool      string            `json:"-"`                   // which runs the files
 	Proof     *Proof            `json:"proof,omitempty"`     // nil if the files are untested
 }
@@ -64,7 +64,13 @@ func (s *SaferMigration) notes() (notes []note) {
 		notes = append(notes, note{"Safer migration", p.describeVerdict()}, note{"Its result", p.describeResult()})
 	}
 	for _, remaining := range s.Remaining {
-		notes = append(notes, note{"Not rewritten", withPeriod(remaining)})
+		reason, steps, _ := strings.Cut(remaining, "\n")
+		notes = append(notes, note{"Not rewritten", withPeriod(reason)})
+		for line := range strings.Lines(steps) {
+			if deployment, step, isStep := strings.Cut(strings.TrimPrefix(line, "deployment"), ": "); isStep {
+				notes = append(notes, note{"Deployment" + deployment, withPeriod(strings.TrimSpace(step))})
+			}
+		}
 	}
 	return notes
 }
