@@ -47,7 +47,11 @@ func (c Change) String() string {
 	case c.IsRenamed() && len(c.Attributes) == 1:
 		return "renames " + c.Before.String()
 	}
+	return fmt.Sprintf("changes %s of %s", c.Parts(), c.Before)
+}
 
+// Parts names the attributes that differ.
+func (c Change) Parts() string {
 	var parts []string
 	for _, attribute := range c.Attributes {
 		name, _, _ := strings.Cut(attribute, " ") // without the rest of a row's key
@@ -55,7 +59,7 @@ func (c Change) String() string {
 			parts = append(parts, part)
 		}
 	}
-	return fmt.Sprintf("changes %s of %s", strings.Join(parts, " and "), c.Before)
+	return strings.Join(parts, " and ")
 }
 
 // partNames translates the attributes that migrations often change. Others keep the names that PostgreSQL's manual explains.
@@ -110,17 +114,28 @@ func (o *Object) Items(attribute string) (items []string) {
 	return items
 }
 
-// Compare returns the changes from one inventory to a later one of the same database. An object that was created again is
-// included even if all its attributes are equal.
-func Compare(before, after *Inventory) (changes []Change) {
-	p := pairing{before: before.Objects, after: after.Objects, partners: map[*Object]*Object{}}
+// pair finds the objects of two inventories of one database that stand for each other.
+func pair(before, after *Inventory) (p pairing, isMisdirected map[*Object]bool) {
+	p = pairing{before: before.Objects, after: after.Objects, partners: map[*Object]*Object{}}
 
 	// The application finds an object by its name, so that counts first.
 	p.pairBy(func(o *Object) string { return fmt.Sprint(o.Kind, o.Identity, o.Relation) })
-	isMisdirected := p.misdirected()
+	isMisdirected = p.misdirected()
 	p.pairBy(p.address)
 	p.pairBy(p.definition)
+	return p, isMisdirected
+}
 
+// Partners returns the object that each object of an inventory has become in a later one, and the reverse.
+func Partners(before, after *Inventory) map[*Object]*Object {
+	p, _ := pair(before, after)
+	return p.partners
+}
+
+// Compare returns the changes from one inventory to a later one of the same database. An object that was created again is
+// included even if all its attributes are equal.
+func Compare(before, after *Inventory) (changes []Change) {
+	p, isMisdirected := pair(before, after)
 	for _, old := range before.Objects {
 		c := Change{Before: old, After: p.partners[old]}
 		if c.After != nil {
