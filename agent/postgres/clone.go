@@ -23,6 +23,8 @@ import (
 // so a new Copy compares all files.
 type Copy struct {
 	Dir string // may be changed when the directory is renamed
+	// Omitted has the relative paths of directories and relations that are not copied. A relation has that of its first segment.
+	Omitted map[string]bool
 
 	began    time.Time           // by the file system's clock; zero unless Begin was called
 	previous map[string]filePair // the value of equal before Begin
@@ -175,7 +177,8 @@ func (t *treeCopy) list(dir string) ([]fs.DirEntry, error) {
 		node := strings.TrimSuffix(strings.TrimSuffix(fork, "_fsm"), "_vm")
 		isDiscarded := unlogged[node] || name == "postmaster.opts"
 		isSpecial := !entry.IsDir() && !entry.Type().IsRegular()
-		return isSpecial || name == "postmaster.pid" || t.online && isDiscarded
+		isOmitted := t.to.Omitted[filepath.Join(dir, node)]
+		return isSpecial || isOmitted || name == "postmaster.pid" || t.online && isDiscarded
 	}), nil
 }
 

@@ -34,6 +34,13 @@ type Origin interface {
 	Copy(ctx context.Context, name string) (*host.Lease, error)
 }
 
+// PartialCopier is an Origin that can copy a server without the files of its large tables.
+type PartialCopier interface {
+	// CopyWithout returns a stopped copy of a server, which lacks some relations and all other databases. The relations must be
+	// truncated before they are used. omitted has their paths, as pg_relation_filepath returns them.
+	CopyWithout(ctx context.Context, original *host.Lease, omitted []string) (*host.Lease, error)
+}
+
 // Instances gives access to the agent's predictive instances.
 type Instances interface {
 	Origin

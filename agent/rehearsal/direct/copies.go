@@ -41,6 +41,8 @@ type Copies struct {
 	isChanged bool         // a test has got the original
 	isInUse   atomic.Bool  // that test has not released it
 
+	partialCount atomic.Int64 // names the results of CopyWithout
+
 	removing sync.WaitGroup // the copies that tests have released
 }
 

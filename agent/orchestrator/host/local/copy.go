@@ -21,6 +21,18 @@ func (s *server) CopyFrom(ctx context.Context, original string) error {
 	return s.copy(ctx, original, (*server).backup)
 }
 
+// CopyWithout is like CopyFrom for a new server, but leaves out some relations and directories; see postgres.Copy.
+func (h *Host) CopyWithout(ctx context.Context, original, name string, omitted []string) error {
+	s := h.server(name)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.copied = &postgres.Copy{Dir: s.dir(), Omitted: map[string]bool{}}
+	for _, path := range omitted {
+		s.copied.Omitted[path] = true
+	}
+	return s.copy(ctx, original, (*server).backup)
+}
+
 func (s *server) PrepareCopy(ctx context.Context, original string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
