@@ -19,6 +19,7 @@ nav:
       - migrations/migration-files.md
       - migrations/migration-tools.md
       - migrations/safer-migrations.md
+      - migrations/deployments.md
       - migrations/ci.md
       - migrations/queries.md
       - migrations/recording.md

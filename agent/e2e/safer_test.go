@@ -50,14 +50,20 @@ func TestBlockingMigrationIsRewrittenAndProven(t *testing.T) {
 	}
 	c.expect(t, test("--migration=7_loans.sql", "--write-safer=safer"), 2, "safer is not empty")
 
-	// The tool's own statements are left out. A value that depends on the session differs, and that must be found.
+	// A value that depends on the session differs, so the files must not be offered.
 	c.write(t, "tool.sql", "SELECT count(*) FROM schema_migrations;\n"+blockingMigration+
 		"UPDATE library.members SET phone = pg_backend_pid() WHERE id = 1;\nINSERT INTO schema_migrations VALUES ('7');")
 	safer := prove("--write-safer=carried", "--allow-loss=library.members.phone", "--", "psql", "-qX", "--single-transaction", "--file=tool.sql")
-	if text := safer.Files[0].Text; strings.Contains(text, "schema_migrations") || !strings.Contains(safer.Usage, "carry into your tool") {
-		t.Errorf("rewrite = %+v, want SQL to carry into the tool, without its table", safer)
+	if left, _ := os.ReadDir(filepath.Join(c.dir, "carried")); len(left) > 0 || len(safer.Files) > 0 {
+		t.Errorf("files = %v and %v, want none", left, safer.Files)
 	}
 	if p := safer.Proof; p.Verdict != "pass" || !slices.Equal(p.Differences, []string{"values of library.members.phone"}) {
 		t.Errorf("proof = %+v, want a pass, and one column that differs", p)
+	}
+
+	c.write(t, "tool.sql", blockingMigration+"INSERT INTO schema_migrations VALUES ('7');")
+	safer = prove("--write-safer=carried", "--", "psql", "-qX", "--single-transaction", "--file=tool.sql")
+	if len(safer.Files) == 0 || strings.Contains(safer.Files[0].Text, "schema_migrations") || !strings.Contains(safer.Usage, "carry into your tool") {
+		t.Errorf("rewrite = %+v, %+v, want SQL to carry into the tool, without its table", safer, safer.Proof)
 	}
 }

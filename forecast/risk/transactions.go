@@ -169,6 +169,7 @@ func (r *rehearsal) flush(ctx context.Context) bool {
 // Part is one statement of a script as it is sent to a server.
 type Part struct {
 	Text string
+	End  int    // the byte offset of its end in the script
 	Data string // the rows that follow COPY ... FROM STDIN
 	// Control is set for transaction and savepoint commands.
 	Control bool
@@ -186,7 +187,7 @@ type Part struct {
 func (s *Script) Parts() []Part {
 	return collect(s.statements, func(st *statement) Part {
 		control := st.node.GetTransactionStmt()
-		return Part{Text: st.text, Data: st.data, Control: control != nil, Alone: lexer.RunsAlone(st.text),
+		return Part{Text: st.text, End: st.end, Data: st.data, Control: control != nil, Alone: lexer.RunsAlone(st.text),
 			Code: isCode(st.node), NeedsBlock: st.node.GetLockStmt() != nil,
 			RollsBack: control.GetKind() == pg.TransactionStmtKind_TRANS_STMT_ROLLBACK}
 	})

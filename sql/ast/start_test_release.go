@@ -28,6 +28,7 @@ type Exit struct {
 const (
 	MigrationCommand = "migration"
 	CheckAfter       = "check after the migration"
+	RollbackCommand  = "rollback"
 	CheckBefore      = "check before the migration"
 )
 

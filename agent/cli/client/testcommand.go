@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,8 @@ type testCommand struct {
 	Set               map[string]string `help:"Setting to test; may be repeated." xor:"change" placeholder:"NAME=VALUE" mapsep:"none"`
 	Fix               string            `help:"Object of a finding whose fix to test. Needs the full build." xor:"change" placeholder:"OBJECT"`
 	Check             string            `help:"Shell command that tests the deployed version of the application. It runs on a copy before and after the migration." placeholder:"COMMAND"`
+	Rollback          bool              `help:"With --migration, also run the down migrations, after some of the application's writes, and compare the result with the original."`
+	RollbackCommand   string            `help:"Shell command that undoes the command after --, such as 'rails db:rollback'. It is tested like --rollback." placeholder:"COMMAND"`
 	Instance          string            `help:"Predictive instance to test on. The test runs on a copy of it. Required without --dump, --backup or --clone." placeholder:"NAME"`
 	After             string            `help:"Last migration applied on the instance. It and all earlier ones are skipped." placeholder:"NAME"`
 	Pending           bool              `help:"Skip the migrations listed in the migration tool's ledger on the instance."`
@@ -96,7 +99,20 @@ func (c testCommand) Validate(parsed *kong.Context) error {
 	if c.Migration == "" && describesTool {
 		return errors.New("--tool and --out-of-order need --migration")
 	}
-	return c.checkSaferDirectory()
+	return cmp.Or(c.validateRollback(parsed), c.checkSaferDirectory())
+}
+
+func (c testCommand) validateRollback(parsed *kong.Context) error {
+	isGiven := countFlag(parsed, "rollback-command") > 0
+	switch {
+	case c.Rollback && c.Migration == "":
+		return errors.New("--rollback needs --migration; with a command after --, give --rollback-command")
+	case isGiven && !c.hasProgram():
+		return errors.New("--rollback-command needs a command after --; with --migration, give --rollback")
+	case isGiven && c.RollbackCommand == "", countFlag(parsed, "rollback-command") > 1:
+		return errors.New("give --rollback-command once, with a command; join several commands with &&")
+	}
+	return nil
 }
 
 // checkSaferDirectory refuses a directory in which --write-safer could replace or mix with the user's files.
@@ -150,7 +166,8 @@ func (c testCommand) Run(ctx context.Context, t terminal.Streams, trial Trial) e
 }
 
 func (c testCommand) request(out *testOutput) driver.Request {
-	return driver.Request{Instance: c.Instance, Change: c.change(out.Streams), Check: c.check(out.Streams),
+	return driver.Request{Instance: c.Instance, Change: c.change(out.Streams), Check: c.shellCommand(c.Check, out.Streams),
+		Undo:        c.shellCommand(c.RollbackCommand, out.Streams),
 		QueriesFile: c.Queries, DismissFile: c.DismissFile, AllowLoss: c.AllowLoss, Params: c.With, Wait: c.Wait,
 		SaferDirectory: c.WriteSafer, Progress: func(message string) { fmt.Fprintln(out.progress, "foreshadow:", message) }}
 }
@@ -159,7 +176,7 @@ func (c testCommand) change(t terminal.Streams) driver.Change {
 	switch {
 	case c.Migration != "":
 		return driver.Migrations{Path: c.Migration, Tool: c.Tool, After: c.After, Pending: c.Pending,
-			OutOfOrder: c.OutOfOrder, SingleTransaction: c.SingleTransaction}
+			OutOfOrder: c.OutOfOrder, SingleTransaction: c.SingleTransaction, Rollback: c.Rollback}
 	case c.Upgrade != 0:
 		return driver.Upgrade{Major: c.Upgrade}
 	case len(c.Set) > 0:
@@ -172,13 +189,13 @@ func (c testCommand) change(t terminal.Streams) driver.Change {
 	return c.command(c.program, t)
 }
 
-// check returns the check of the application, or nil. It gets no input, because only its first run could read that.
-func (c testCommand) check(t terminal.Streams) *driver.Command {
-	if c.Check == "" {
+// shellCommand returns nil for an empty text. The command gets no input, because only the first one to run could read that.
+func (c testCommand) shellCommand(text string, t terminal.Streams) *driver.Command {
+	if text == "" {
 		return nil
 	}
 	t.In = nil
-	return new(c.command(migrator.ShellArguments(c.Check), t))
+	return new(c.command(migrator.ShellArguments(text), t))
 }
 
 // command sends all output to standard error, because standard output is for the report.

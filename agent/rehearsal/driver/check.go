@@ -38,21 +38,22 @@ func (t Test) testScriptAndCheck(ctx context.Context, script string) (*report.Re
 	return t.finish(ctx, session, target, nil)
 }
 
-// finish runs the check of the application as often as the tester asks for it, and returns the report. exit is that of the
-// migration's command, or nil after a script.
+// finish runs the check of the application and the rollback when the tester asks for them, and returns the report. exit is
+// that of the migration's command, or nil after a script.
 func (t Test) finish(ctx context.Context, session Session, target migrator.Address, exit *ast.Exit) (*report.Report, error) {
-	if t.Check == nil {
+	if t.Check == nil && t.Undo == nil {
 		return session.Finish(ctx, *exit)
 	}
 
-	if err := t.runChecks(ctx, session, target, exit); err != nil {
+	if err := t.runFurtherCommands(ctx, session, target, exit); err != nil {
 		return nil, err
 	}
 	return session.Finish(ctx, ast.Exit{})
 }
 
-// runChecks ends the current command unless exit is nil, and runs the check until the tester asks for something else.
-func (t Test) runChecks(ctx context.Context, session Session, target migrator.Address, exit *ast.Exit) error {
+// runFurtherCommands ends the current command unless exit is nil, and runs those that the tester asks for, other than the
+// migration.
+func (t Test) runFurtherCommands(ctx context.Context, session Session, target migrator.Address, exit *ast.Exit) error {
 	for {
 		next, err := session.Continue(ctx, exit)
 		if err != nil || next == "" || next == ast.MigrationCommand {
@@ -60,6 +61,13 @@ func (t Test) runChecks(ctx context.Context, session Session, target migrator.Ad
 		}
 
 		t.Progress("running the " + next)
+		if next == ast.RollbackCommand {
+			if exit, err = t.Undo.runTimed(ctx, session, target); err != nil {
+				return err
+			}
+			continue
+		}
+
 		status, err := t.Check.runDuring(ctx, session, target)
 		if sqlerr.Code(err) == sqlerr.ObjectNotInState { // it has tried only other servers, which the verdict will reflect
 			t.Progress(sqlerr.From(err).Message)

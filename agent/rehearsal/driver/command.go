@@ -20,21 +20,31 @@ func (t Test) testCommand(ctx context.Context, command Command) (*report.Report,
 	defer session.Close(context.WithoutCancel(ctx))
 
 	t.Progress("running " + command.Args[0] + " on the copy")
-	waits := map[time.Time]time.Duration{}
-	command.Waited = func(length time.Duration) { waits[time.Now()] = length }
-	var exit ast.Exit
-	if exit.Status, err = command.runDuring(ctx, session, target); err != nil {
+	exit, err := command.runTimed(ctx, session, target)
+	if err != nil {
 		return nil, err
 	}
-	for end, length := range waits {
-		exit.Waits = append(exit.Waits, ast.CPUWait{Ago: time.Since(end), Length: length})
-	}
 
-	r, err := t.finish(ctx, session, target, &exit)
+	r, err := t.finish(ctx, session, target, exit)
 	if err == nil {
 		addRewrite(r, migrations.ReplaceCommand)
 	}
 	return r, err
+}
+
+// runTimed is like runDuring, but also returns the command's waits for a CPU, which prolong its locks.
+func (c Command) runTimed(ctx context.Context, session Session, target migrator.Address) (_ *ast.Exit, err error) {
+	waits := map[time.Time]time.Duration{}
+	c.Waited = func(length time.Duration) { waits[time.Now()] = length }
+	exit := &ast.Exit{}
+	if exit.Status, err = c.runDuring(ctx, session, target); err != nil {
+		return nil, err
+	}
+
+	for end, length := range waits {
+		exit.Waits = append(exit.Waits, ast.CPUWait{Ago: time.Since(end), Length: length})
+	}
+	return exit, nil
 }
 
 // runDuring runs the command until it or the session ends, and returns its exit status.

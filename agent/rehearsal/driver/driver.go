@@ -17,6 +17,7 @@ type Request struct {
 	Instance string
 	Change   Change
 	Check    *Command // of the application, which runs before and after a migration; may be nil
+	Undo     *Command // rolls back what the command in Change has applied; may be nil
 
 	QueriesFile string            // has the statements of the new version; may be empty
 	DismissFile string            // if empty, the default one is read if it exists
@@ -39,6 +40,7 @@ type Change interface{ change() }
 type Migrations struct {
 	Path, Tool, After                      string
 	Pending, OutOfOrder, SingleTransaction bool
+	Rollback                               bool // the down migrations are tested too
 }
 
 // Command is a migration tool's own command, or a check of the application.
@@ -87,7 +89,9 @@ func Prepare(q Request) (_ Test, err error) {
 	case Migrations:
 		t.piped, err = t.precheck(change)
 	case Command:
-		err = change.Check()
+		if err = change.Check(); err == nil && q.Undo != nil {
+			err = q.Undo.Check()
+		}
 	case Fix:
 		err = checkFixIsAvailable()
 	case Upgrade, Settings, NoChange:

@@ -1,10 +1,12 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -15,6 +17,7 @@ import (
 	"foreshadow/agent/rehearsal/migrations"
 	"foreshadow/agent/rehearsal/report"
 	"foreshadow/sql/parameter"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -22,7 +25,7 @@ import (
 func (t Test) options(m Migrations) (migrations.Options, error) {
 	transactions, err := m.transactions(t.params["transaction"])
 	return migrations.Options{Path: m.Path, Tool: m.Tool, After: m.After, Pending: m.Pending, OutOfOrder: m.OutOfOrder,
-		Transactions: transactions, Piped: t.piped}, err
+		Rollback: m.Rollback, Transactions: transactions, Piped: t.piped}, err
 }
 
 // transactions returns the transactions that the request and the parameter of that name ask for.
@@ -107,15 +110,17 @@ func testEachReading(plan *migrations.Plan, test func(*migrations.Plan) (*report
 }
 
 func (t Test) testPlan(ctx context.Context, m Migrations, plan *migrations.Plan) (*report.Report, error) {
-	if plan.AllApplied && t.QueriesFile == "" {
-		reason := "the instance has all migrations already"
-		if plan.IsEmpty {
-			reason = "the migrations have no statement to run"
-		}
-		return &report.Report{Instance: t.Instance, Verdict: report.Pass, Reason: reason}, nil
+	if plan.IsEmpty {
+		return nil, errNothingToRun(plan)
 	}
-	if !plan.AllApplied {
-		if err := t.checkSyntax(ctx, plan); err != nil {
+	if plan.AllApplied && t.QueriesFile == "" {
+		return &report.Report{Instance: t.Instance, Verdict: report.Pass, Reason: "the instance has all migrations already"}, nil
+	}
+	for _, p := range []*migrations.Plan{plan, plan.Rollback} {
+		if p == nil || p.Script == "" {
+			continue
+		}
+		if err := t.checkSyntax(ctx, p); err != nil {
 			return nil, err
 		}
 	}
@@ -127,8 +132,26 @@ func (t Test) testPlan(ctx context.Context, m Migrations, plan *migrations.Plan)
 	return t.send(ctx, Job{Script: plan.Script})
 }
 
-// parametersFor tells the agent whether to wrap a plan's script in a transaction.
+func errNothingToRun(plan *migrations.Plan) error {
+	return sqlerr.New(sqlerr.InvalidParameterValue, "a migration is pending, but %s would run no statement of it", plan.Tool).
+		WithHint("Check the comments that mark its sections. If it is meant to do nothing, give it the statement SELECT 1.")
+}
+
+// emptyRollback stands for down migrations without a statement, whose result is compared like any other.
+const emptyRollback = "SELECT 'the down migration is empty'"
+
+// parametersFor tells the agent how the tool runs a plan's script, runs it again, and undoes it.
 func (m Migrations) parametersFor(plan *migrations.Plan, given parameters) parameters {
+	if len(plan.Resumes) > 0 {
+		given = given.with("resume_lines", quote.Join(plan.Resumes, " ", strconv.Itoa))
+	}
+	if plan.SessionSetup != "" {
+		given = given.with("session_setup", plan.SessionSetup)
+	}
+	if plan.Rollback != nil && plan.Script != "" {
+		given = given.with("rollback", cmp.Or(plan.Rollback.Script, emptyRollback))
+	}
+
 	switch {
 	case plan.HasTransactions:
 		return given.with("transaction", "off")
@@ -138,7 +161,7 @@ func (m Migrations) parametersFor(plan *migrations.Plan, given parameters) param
 	return given
 }
 
-// addPlan names the tool, the skipped files and the places of findings, and rewrites a safer script for the tool.
+// addPlan names the tool, the skipped files and the places of findings, and turns a rewrite into the tool's files.
 func addPlan(r *report.Report, plan *migrations.Plan) {
 	r.Files.Tool = plan.Tool
 	r.Files.Skipped = plan.Skipped
@@ -147,17 +170,8 @@ func addPlan(r *report.Report, plan *migrations.Plan) {
 	r.AddRemarks(summarizeSkipped(plan.Skipped)...)
 	locateSteps(r, plan)
 	addRewrite(r, plan.Replace)
-	if r.Advice == nil {
-		return
-	}
-
-	files, advice := plan.Safer(r.Advice.Script)
-	if advice != "" {
-		r.Advice.Text = advice
-	}
-	if len(files) > 0 {
-		r.Advice.Script = report.ListFiles(files)
-		r.Files.SaferFiles = files
+	if plan.ClearFailure != "" && slices.ContainsFunc(r.Findings, report.Finding.IsAboutSecondRun) {
+		r.AddRemarks("before any second run, " + plan.ClearFailure)
 	}
 }
 

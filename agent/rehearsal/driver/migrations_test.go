@@ -71,19 +71,18 @@ func TestSingleTransactionJoinsFilesAndRejectsConflicts(t *testing.T) {
 	}
 }
 
-func TestReportNamesToolAndSkippedFilesAndSplitsAdvice(t *testing.T) {
+func TestReportNamesToolAndSkippedFiles(t *testing.T) {
 	t.Parallel()
 	files := map[string]string{"8_a.up.sql": "DROP TABLE a"}
 	for version := range 7 {
 		files[fmt.Sprint(version, "_a.down.sql")] = ""
 	}
-	r := report.Report{Advice: &report.Advice{Text: "Use:", Script: "VACUUM a;\nVACUUM b;"}}
+	var r report.Report
 	addPlan(&r, readPlan(t, Migrations{Tool: "golang-migrate"}, files))
 
 	for format, wanted := range map[string][]string{
-		"text": {"migration tool: golang-migrate", "==> 9_safer.up.sql <==\nVACUUM a;\n\n==> 10_safer.up.sql <==\nVACUUM b;",
-			"skipped (down migration): 2_a.down.sql, ", "6_a.down.sql, and 2 earlier ones"},
-		"json": {`"tool": "golang-migrate"`, `"file": "0_a.down.sql"`, `"name": "10_safer.up.sql"`},
+		"text": {"migration tool: golang-migrate", "skipped (down migration): 2_a.down.sql, ", "6_a.down.sql, and 2 earlier ones"},
+		"json": {`"tool": "golang-migrate"`, `"file": "0_a.down.sql"`},
 	} {
 		out := printed(t, &r, format)
 		for _, want := range wanted {

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"foreshadow/agent/rehearsal/migrations"
 	"foreshadow/agent/rehearsal/report"
@@ -18,18 +19,26 @@ func locateSteps(r *report.Report, plan *migrations.Plan) {
 		}
 	}
 
-	earlier := map[string]int{}
+	type sentStatement struct {
+		plan *migrations.Plan
+		text string
+	}
+	earlier := map[sentStatement]int{}
 	for i := range r.Steps {
 		s := &r.Steps[i]
-		occurrence := earlier[s.Text]
-		earlier[s.Text]++
+		files := plan
+		if strings.HasPrefix(s.Phase, report.PhaseRollback) {
+			files = plan.Rollback
+		}
+		occurrence := earlier[sentStatement{files, s.Text}]
+		earlier[sentStatement{files, s.Text}]++
 		hasFinding := s.Verdict != "" || isCited[i]
-		if s.Kind != report.Change || !hasFinding {
+		if s.Kind != report.Change || !hasFinding || files == nil {
 			continue
 		}
 
 		// A retry repeats statements, so that only one that occurs once can be identified.
-		places := plan.Find(s.Text)
+		places := files.Find(s.Text)
 		if len(places) == 1 {
 			occurrence = 0
 		} else if s.IsRetry {

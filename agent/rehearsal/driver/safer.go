@@ -31,7 +31,7 @@ func (t Test) askForRewrite() parameters {
 	return asking
 }
 
-// addRewrite turns the rewritten migration into files, if the agent has returned one.
+// addRewrite turns the rewritten migration into a draft of files, if the agent has returned one.
 func addRewrite(r *report.Report, replace func(parts []string) migrations.Replacement) {
 	parts := r.Unstored.Rewrite
 	if len(parts) == 0 && len(r.Unstored.Remaining) == 0 {
@@ -41,20 +41,21 @@ func addRewrite(r *report.Report, replace func(parts []string) migrations.Replac
 	safer := &report.SaferMigration{Files: []migrations.File{}, Remaining: r.Unstored.Remaining}
 	if len(parts) > 0 {
 		replacement := replace(parts)
-		safer.Files = replacement.Files
+		safer.Draft = replacement.Files
 		safer.Usage = replacement.Usage
 		safer.Tool = replacement.Tool
 	}
 	r.Files.SaferMigration = safer
 }
 
-// proveRewrite writes and tests the safer migration. The verdict remains that of the user's migration.
+// proveRewrite writes and tests the safer migration, and removes its files unless they can take the place of the user's. The
+// verdict remains that of the user's migration.
 func (t Test) proveRewrite(ctx context.Context, r *report.Report) {
 	if r.Files.SaferMigration == nil && r.Verdict != report.Pass {
 		r.Files.SaferMigration = &report.SaferMigration{Files: []migrations.File{}, Remaining: []string{noRewrite}}
 	}
 	safer := r.Files.SaferMigration
-	if !safer.HasFiles() {
+	if !safer.HasDraft() {
 		return
 	}
 
@@ -63,22 +64,35 @@ func (t Test) proveRewrite(ctx context.Context, r *report.Report) {
 		second = &report.Report{Verdict: report.Unknown, Reason: conninfo.ServerError(err).Error()}
 	}
 	safer.Proof = newProof(relativePath(t.SaferDirectory), r, second)
+	if safer.Proof.Obstacle == "" {
+		safer.Files = safer.Draft
+		return
+	}
+
+	for _, file := range safer.Draft { // the directory was empty
+		entry, _, _ := strings.Cut(file.Name, "/")
+		if err := os.RemoveAll(filepath.Join(t.SaferDirectory, entry)); err != nil {
+			r.AddRemarks("do not use the files that could not be removed: " + err.Error())
+		}
+	}
 }
 
 // testSaferFiles writes the files of a safer migration, and tests them as their tool would run them.
 func (t Test) testSaferFiles(ctx context.Context, safer *report.SaferMigration) (*report.Report, error) {
-	if err := writeFiles(t.SaferDirectory, safer.Files); err != nil {
+	if err := writeFiles(t.SaferDirectory, safer.Draft); err != nil {
 		return nil, err
 	}
 	t.Progress("the migration blocks; testing a safer one")
 
-	files := Migrations{Path: t.SaferDirectory, Tool: safer.Tool}
-	if original, _ := t.Change.(Migrations); strings.HasPrefix(original.Tool, safer.Tool+"@") {
+	original, _ := t.Change.(Migrations)
+	files := Migrations{Path: t.SaferDirectory, Tool: safer.Tool, Rollback: original.Rollback}
+	if strings.HasPrefix(original.Tool, safer.Tool+"@") {
 		files.Tool = original.Tool
 	}
 	t.Change = files
+	t.Undo = nil
 	t.piped = nil
-	t.params = t.params.with("rewrite", "off").without("transaction", "expected_ddl")
+	t.params = t.params.with("rewrite", "off").with("second_runs", "all").without("transaction", "expected_ddl", "rollback")
 	return t.runWhenReady(ctx)
 }
 
@@ -103,26 +117,36 @@ func newProof(directory string, first, second *report.Report) *report.Proof {
 		p.Problem = report.Finding{Summary: second.Findings[0].Summary, Cause: second.Findings[0].Cause}.String()
 	}
 
-	original := first.Unstored.FinalState
-	rewritten := second.Unstored.FinalState
-	if original == nil || rewritten == nil {
-		return p
+	if original, rewritten := first.Unstored.FinalState, second.Unstored.FinalState; original != nil && rewritten != nil {
+		p.Differences, p.Counted = report.CompareStates(original, rewritten)
+		p.IsEqual = new(len(p.Differences) == 0)
 	}
+	p.Obstacle = obstacleToFiles(p, first, second)
+	return p
+}
 
-	all := maps.Clone(original)
-	maps.Copy(all, rewritten)
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		wanted := original[name]
-		got := rewritten[name]
-		hasValues := wanted.Values != "" && got.Values != ""
-		hasOtherValues := hasValues && wanted.Values != got.Values
+// obstacleToFiles says why safer files must not be offered, or returns "". They may share a finding with the original, and
+// still block if only a part could be rewritten.
+func obstacleToFiles(p *report.Proof, first, second *report.Report) string {
+	for _, f := range second.Findings {
+		isShared := slices.ContainsFunc(first.Findings, func(old report.Finding) bool { return old.Check == f.Check && old.Verdict == f.Verdict })
 		switch {
-		case wanted.Shape != got.Shape, hasOtherValues:
-			p.Differences = append(p.Differences, name)
-		case wanted.Column != "" && !hasValues:
-			p.Counted = append(p.Counted, wanted.Column)
+		case f.Verdict == report.Fail && !f.Blocks && !isShared:
+			return "they failed the same test: " + report.Finding{Summary: f.Summary, Cause: f.Cause}.String()
+		case f.IsAboutSecondRun() && f.Summary == report.NoteWarning:
+			return f.Cause
+		case f.IsAboutSecondRun():
+			return "the test could not try " + f.Cause
 		}
 	}
-	p.IsEqual = new(len(p.Differences) == 0)
-	return p
+
+	switch {
+	case second.Unstored.FinalState == nil:
+		return "their test was inconclusive: " + p.Problem
+	case p.IsEqual == nil:
+		return "their result could not be compared with that of the original"
+	case !*p.IsEqual:
+		return "their result differs from that of the original in " + report.ListFirstNames(p.Differences)
+	}
+	return ""
 }

@@ -68,11 +68,14 @@ func (t Test) start(ctx context.Context, script string) (Session, migrator.Addre
 	if t.Check != nil {
 		t.params = t.params.with("application_check", "on")
 	}
+	if t.Undo != nil {
+		t.params = t.params.with("rollback_command", "on")
+	}
 
 	t.Progress("making a copy and starting its load")
 	target, err := session.Start(ctx, Job{Instance: t.Instance, Script: script, Params: t.params})
 	if err == nil && t.Check != nil && script == "" { // on a clone, the check precedes the command
-		err = t.runChecks(ctx, session, target, nil)
+		err = t.runFurtherCommands(ctx, session, target, nil)
 	}
 	if err != nil {
 		session.Close(context.WithoutCancel(ctx))

@@ -5,6 +5,7 @@ import (
 
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/rehearsal"
+	"foreshadow/agent/rehearsal/release/judge"
 )
 
 // readDifferences records how the unchanged copy differs from the primary.
@@ -14,12 +15,17 @@ func readDifferences(ctx context.Context, t *measurement) (err error) {
 	}
 	t.BuiltAt = t.candidate.BuiltAt
 
-	parts, err := rehearsal.OwnerRows[struct{ Name, Table string }](ctx, t.candidate, sqlFile("owners"))
-	t.Owners = map[string][]string{}
-	for _, part := range parts {
-		t.Owners[part.Name] = append(t.Owners[part.Name], part.Table)
-	}
+	t.Owners, err = readOwners(ctx, t)
 	return err
+}
+
+func readOwners(ctx context.Context, t *measurement) (judge.Owners, error) {
+	parts, err := rehearsal.OwnerRows[struct{ Name, Table string }](ctx, t.candidate, sqlFile("owners"))
+	owners := judge.Owners{}
+	for _, part := range parts {
+		owners[part.Name] = append(owners[part.Name], part.Table)
+	}
+	return owners, err
 }
 
 // compareAgain records the differences at the end of the test. A deployment may have changed the primary meanwhile, or a

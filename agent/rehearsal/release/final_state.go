@@ -13,7 +13,9 @@ import (
 	"strings"
 
 	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/postgres/inventory"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/release/facts"
 	"foreshadow/agent/rehearsal/release/judge"
@@ -36,20 +38,8 @@ const volatileFunctionsSQL = `SELECT proname::text FROM pg_proc WHERE provolatil
 // readFinalState describes what the migration has made of the copy, so that the results of two migrations can be compared. It
 // returns digests of each changed object, and of each column of a changed table.
 func readFinalState(ctx context.Context, t *measurement) (map[string]report.Digests, error) {
-	digests := map[string]report.Digests{"the migration": {Shape: "applied"}}
-	for _, o := range t.Schema.Removed {
-		digests[o.Title()] = report.Digests{Shape: "dropped"}
-	}
-	for _, o := range slices.Concat(t.Schema.Added, t.Schema.NewParts) {
-		digests[o.Title()] = report.Digests{Shape: o.Hash}
-	}
-	for _, o := range slices.Concat(t.Schema.Removed, t.Schema.Added, t.Schema.NewParts) {
-		owner, isSequence := strings.CutSuffix(difference.LastName(o.Name), "_id_seq")
-		isToolSequence := isSequence && t.IsToolTableName(owner)
-		if t.IsToolTableName(o.RelationName) || isToolSequence {
-			delete(digests, o.Title())
-		}
-	}
+	digests := t.digestChanges(t.catalogBefore, t.catalogAfter)
+	digests["the migration"] = report.Digests{Shape: "applied"}
 
 	tables, err := readChangedTables(ctx, t)
 	if err != nil {
@@ -57,11 +47,30 @@ func readFinalState(ctx context.Context, t *measurement) (map[string]report.Dige
 	}
 	for _, table := range tables {
 		t.step("final state", 0, 0, "")
-		if err := addColumnDigests(ctx, t, table, digests); err != nil {
+		if err := addColumnDigests(ctx, t, t.candidate, table, digests); err != nil {
 			return nil, fmt.Errorf("read the rows of %s: %w", table.Name, err)
 		}
 	}
 	return digests, nil
+}
+
+// digestChanges returns a digest of each object that two inventories define differently.
+func (t *measurement) digestChanges(before, after *inventory.Inventory) map[string]report.Digests {
+	isOfApplication := func(o *inventory.Object) bool { return o.Relation == nil || !t.IsToolTableName(o.Relation.Name) }
+	old := before.Definitions(isOfApplication)
+	current := after.Definitions(isOfApplication)
+
+	digests := map[string]report.Digests{}
+	for name, definition := range current {
+		if definition != old[name] {
+			digests[name] = report.Digests{Shape: digest(name, []byte(definition))}
+		}
+		delete(old, name)
+	}
+	for name := range old {
+		digests[name] = report.Digests{Shape: "dropped"}
+	}
+	return digests
 }
 
 const materializedViewsSQL = `SELECT c.oid, nspname::text, relname::text, pg_get_userbyid(relowner)::text
@@ -111,8 +120,8 @@ func (c finalColumn) value() string {
 }
 
 // readFinalColumns returns a table's columns. Only those are random to which the migration has given random values.
-func readFinalColumns(ctx context.Context, t *measurement, table tableState) ([]finalColumn, error) {
-	columns, err := rehearsal.OwnerRows[finalColumn](ctx, t.candidate, sqlFile("final_columns"), table.OID)
+func readFinalColumns(ctx context.Context, t *measurement, server *host.Lease, table tableState) ([]finalColumn, error) {
+	columns, err := rehearsal.OwnerRows[finalColumn](ctx, server, sqlFile("final_columns"), table.OID)
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +133,7 @@ func readFinalColumns(ctx context.Context, t *measurement, table tableState) ([]
 			continue
 		}
 		names := slices.Collect(maps.Keys(difference.NamesIn(cmp.Or(s.SQL, s.Text))))
-		volatile, err := rehearsal.OwnerRows[struct{ Name string }](ctx, t.candidate, volatileFunctionsSQL, names)
+		volatile, err := rehearsal.OwnerRows[struct{ Name string }](ctx, server, volatileFunctionsSQL, names)
 		if err != nil {
 			return nil, err
 		}
@@ -145,8 +154,9 @@ func readFinalColumns(ctx context.Context, t *measurement, table tableState) ([]
 
 // addColumnDigests adds a digest of the number of each column's values and, unless they are random, a digest of the values. That
 // one depends on the key of each value's row, and not on the order of the rows.
-func addColumnDigests(ctx context.Context, t *measurement, table tableState, digests map[string]report.Digests) error {
-	columns, err := readFinalColumns(ctx, t, table)
+func addColumnDigests(ctx context.Context, t *measurement, server *host.Lease, table tableState,
+	digests map[string]report.Digests) error {
+	columns, err := readFinalColumns(ctx, t, server, table)
 	if err != nil || len(columns) == 0 {
 		return err
 	}
@@ -163,7 +173,7 @@ func addColumnDigests(ctx context.Context, t *measurement, table tableState, dig
 			c.value(), strings.Join(append(slices.Clone(key), c.value()), ", ")))
 	}
 
-	rows, err := openScan(ctx, t.candidate, table, func(relation string) string {
+	rows, err := openScan(ctx, server, table, func(relation string) string {
 		return "SELECT " + strings.Join(aggregates, ", ") + " FROM " + relation
 	})
 	if err != nil {

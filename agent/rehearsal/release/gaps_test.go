@@ -40,7 +40,7 @@ func TestNamesMustExistBetweenTransactions(t *testing.T) {
 			"public.open_orders does not exist between two transactions"},
 		{"one transaction", []string{"BEGIN", dropView, createView, grant, "COMMIT"}, report.Pass, ""},
 		{"behind a view", []string{"ALTER TABLE orders RENAME TO old", "ALTER TABLE old RENAME TO orders"}, report.Pass, ""},
-		{"rare statement", []string{rename, renameAgain}, report.Pass, "public.posts.slug does not exist"},
+		{"rare statement", []string{rename, renameAgain}, report.Fail, "public.posts.slug does not exist"},
 	} {
 		test := startCommand(t, r, params)
 		dialCommand(t, test).run(c.statements...)

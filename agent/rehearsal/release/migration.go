@@ -67,9 +67,10 @@ func (t *measurement) migrate(ctx context.Context, idle float64) error {
 	locks.names.watch(t.Schema.Before, t.replay, len(t.Projection.Statements))
 	stopLocks := locks.start(ctx)
 
-	script := &migration{locks: locks, retries: t.options.retries, pause: time.Second, callsLog: t.lacksEventTriggers}
+	stops := &stopWatch{t: t, locks: locks, isOff: t.isRollback}
+	script := &migration{locks: locks, stops: stops, retries: t.options.retries, pause: time.Second, callsLog: t.lacksEventTriggers}
 	if t.Kind == judge.Command {
-		err = t.runCommand(ctx, locks)
+		err = t.runCommand(ctx, locks, stops)
 	} else {
 		err = t.runScript(ctx, script)
 	}
@@ -82,7 +83,11 @@ func (t *measurement) migrate(ctx context.Context, idle float64) error {
 	if err != nil {
 		return err
 	}
+	t.catalogBefore = before
+	t.catalogAfter = after
 	t.Entries = t.reviewCatalogs(before, after)
+	t.Stops = stops.finish(before, after)
+	t.attempt(ctx, judge.StopsInput, func(context.Context, *measurement) error { return stops.err })
 	if err := t.stopEventTriggers(ctx, owner); err != nil {
 		return err
 	}
@@ -152,6 +157,7 @@ type migration struct {
 	conn   *pgx.Conn // runs the script
 	pid    uint32    // of conn
 	locks  *lockWatch
+	stops  *stopWatch
 	steps  []judge.Step
 	partOf []int // for each step, an index in parts
 
@@ -169,6 +175,7 @@ func (m *migration) run(ctx context.Context) (refused *pgconn.PgError, err error
 	var tries, first int
 	for i := 0; i < len(m.parts); i++ {
 		if m.idleSession() {
+			m.stops.afterTransaction()
 			first = i
 			if m.singleTransaction && i == 0 {
 				if _, err := m.conn.Exec(ctx, "BEGIN"); err != nil {
@@ -234,6 +241,7 @@ func (m *migration) statement(ctx context.Context, part, tries int) error {
 	}
 	m.steps = append(m.steps, judge.Step{Step: step})
 	m.partOf = append(m.partOf, part)
+	m.stops.beforeStatement(ctx, len(m.steps)-1, p.Text)
 	send := m.send
 	runsAlone := p.Alone || p.Code
 	if m.callsLog {
@@ -279,15 +287,19 @@ func (m *migration) control(ctx context.Context, sql string) error {
 }
 
 func (m *migration) send(ctx context.Context, p risk.Part) error {
-	if p.Data != "" {
-		_, err := m.conn.PgConn().CopyFrom(ctx, strings.NewReader(p.Data), p.Text)
-		return err
-	}
-	results, err := m.conn.PgConn().Exec(ctx, p.Text).ReadAll()
+	results, err := sendPart(ctx, m.conn, p)
 	for _, result := range results {
 		m.locks.recordRows(m.pid, p.Text, result.CommandTag)
 	}
 	return err
+}
+
+func sendPart(ctx context.Context, conn *pgx.Conn, p risk.Part) ([]*pgconn.Result, error) {
+	if p.Data != "" {
+		_, err := conn.PgConn().CopyFrom(ctx, strings.NewReader(p.Data), p.Text)
+		return nil, err
+	}
+	return conn.PgConn().Exec(ctx, p.Text).ReadAll()
 }
 
 // blame attributes an error to the last step. That includes errors raised at COMMIT.

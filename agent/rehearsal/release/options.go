@@ -35,6 +35,13 @@ type releaseOptions struct {
 	allowedLosses []string
 	savedTables   []string // save_tables
 
+	secondRuns   string // some, all or off
+	resumeLines  []int
+	sessionSetup string
+
+	rollback           string // the script that undoes the migration
+	hasRollbackCommand bool   // the client runs a command for that
+
 	returnsRewrite, returnsFinalState bool
 	checksApplication                 bool // the client runs a check before and after the migration
 
@@ -68,6 +75,19 @@ var changeParameters = map[string]parameter.List[releaseOptions]{report.Release:
 	{Name: "final_state", Read: func(o *releaseOptions, v string) error {
 		return parameter.Bool(v, "final_state", &o.returnsFinalState)
 	}},
+	rehearsal.Choice("second_runs", func(o *releaseOptions) *string { return &o.secondRuns }, "some", "all", "off"),
+	{Name: "resume_lines", Read: readResumeLines},
+	{Name: "session_setup", Read: func(o *releaseOptions, v string) error {
+		o.sessionSetup = v
+		return nil
+	}},
+	{Name: "rollback", Read: func(o *releaseOptions, v string) error {
+		o.rollback = v
+		return nil
+	}},
+	{Name: "rollback_command", Read: func(o *releaseOptions, v string) error {
+		return parameter.Bool(v, "rollback_command", &o.hasRollbackCommand)
+	}},
 	{Name: "application_check", Read: func(o *releaseOptions, v string) error {
 		return parameter.Bool(v, "application_check", &o.checksApplication)
 	}},
@@ -86,7 +106,7 @@ var releaseParameters = parameter.List[releaseOptions]{
 }
 
 func readReleaseOptions(kind string, params map[string]string) (o releaseOptions, err error) {
-	o = releaseOptions{duration: 2 * time.Second, transaction: "auto", mode: "link", jobs: 1}
+	o = releaseOptions{duration: 2 * time.Second, transaction: "auto", secondRuns: "some", mode: "link", jobs: 1}
 	o.MaxBlock = time.Second
 	list := slices.Concat(changeParameters[kind], releaseParameters)
 	list = append(list, parameter.Definition[releaseOptions]{Name: "queries", Read: func(o *releaseOptions, _ string) (err error) {
@@ -143,6 +163,8 @@ func readStatementsAfter(o *releaseOptions, v string) (err error) {
 	}
 	return nil
 }
+
+func (o releaseOptions) hasRollback() bool { return o.rollback != "" || o.hasRollbackCommand }
 
 // singleTransaction reports whether the script runs in one transaction. By default it does, unless it contains
 // transaction control or statements that cannot run in a transaction block.

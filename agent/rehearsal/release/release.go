@@ -19,6 +19,7 @@ import (
 	"foreshadow/agent/orchestrator/host"
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/environment"
+	"foreshadow/agent/postgres/inventory"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/load"
@@ -85,6 +86,11 @@ type measurement struct {
 	lap         time.Time       // end of the last server step
 
 	lacksEventTriggers bool // the login of a clone may not create them
+	isRollback         bool // the migration undoes that of another measurement
+
+	catalogBefore, catalogAfter *inventory.Inventory
+	secondRuns                  *secondRuns // nil if none is to be tried
+	roundTrip                   *roundTrip  // nil unless a rollback is to follow
 
 	exercises   []workload.Exercise // that remain to be observed
 	ddl         []loggedCommand
@@ -144,7 +150,7 @@ func newMeasurement(r *rehearsal.Runner, q Request) (t *measurement, err error) 
 		return nil, optionsErr
 	}
 	t.options = options
-	if refusal := t.refuseApplicationCheck(); refusal != nil {
+	if refusal := cmp.Or(t.refuseApplicationCheck(), t.refuseRollback()); refusal != nil {
 		return nil, refusal
 	}
 	t.AllowedLosses = options.allowedLosses
@@ -250,6 +256,7 @@ func (t *measurement) run(ctx context.Context) (err error) {
 		return err
 	}
 
+	defer func() { t.secondRuns.release() }()
 	if err := t.measureCandidate(ctx); err != nil {
 		return err
 	}
@@ -260,6 +267,7 @@ func (t *measurement) run(ctx context.Context) (err error) {
 	} else {
 		t.measureUnchanged(ctx)
 	}
+	t.secondRuns.measure(ctx)
 	if t.options.checksApplication && ctx.Err() == nil { // attempt does not end a test whose login has lost its right
 		return t.Authorize()
 	}
@@ -290,8 +298,9 @@ func (t *measurement) measureCandidate(ctx context.Context) error {
 	}
 	t.MissingAccess = t.readMissingAccess(ctx)
 	compareAgain(ctx, t)
-	if t.Kind.IsMigration() && !t.stopped { // last, because the check commits its writes
+	if t.Kind.IsMigration() && !t.stopped { // last, because both commit their writes
 		t.attempt(ctx, judge.ApplicationInput, checkApplicationAfter)
+		t.attempt(ctx, judge.RollbackInput, rollBack)
 	}
 	return nil
 }
@@ -344,6 +353,7 @@ func (t *measurement) prepareReplay(ctx context.Context, memo workload.Memo) err
 }
 
 func (t *measurement) testMigration(ctx context.Context) error {
+	t.secondRuns = beginSecondRuns(ctx, t)
 	err := t.require(judge.LoadBeforeInput, func() error {
 		if !t.hasLoad() {
 			return nil
@@ -392,12 +402,18 @@ func (t *measurement) applyMigration(ctx context.Context) (err error) {
 	if err := t.describeBefore(ctx); err != nil {
 		return err
 	}
+	if t.options.hasRollback() {
+		t.attempt(ctx, judge.RollbackInput, beginRoundTrip)
+	}
 	if t.candidate.IsOnlyCopy {
 		if t.recording, err = record(ctx, t); err != nil {
 			return fmt.Errorf("record the state before the migration: %w", err)
 		}
 	}
+	return t.migrateAndDescribe(ctx)
+}
 
+func (t *measurement) migrateAndDescribe(ctx context.Context) (err error) {
 	if t.hasLoad() {
 		err = t.migrateUnderLoad(ctx)
 	} else {

@@ -36,6 +36,7 @@ type statementGroup struct {
 // commandLog records what the sessions of a command do.
 type commandLog struct {
 	locks    *lockWatch
+	stops    *stopWatch
 	calls    atomic.Int64
 	builtins map[string]bool // for facts.ResultGuard; nil if the command may read rows
 
@@ -90,6 +91,9 @@ func (s *commandSession) Begin(ctx context.Context, sql string) {
 	}
 
 	s.enterGroup(kind, shape, sql)
+	if s.precise { // the batches of a backfill leave the same kind of state
+		s.log.stops.beforeStatement(ctx, s.last.index, sql)
+	}
 	switch {
 	case s.precise:
 		s.log.locks.begin(ctx, s.pid, s.last.index)
@@ -202,6 +206,7 @@ func (s *commandSession) End(ctx context.Context) {
 
 func (s *commandSession) Idle(ctx context.Context) {
 	s.log.locks.endTransaction(ctx, s.pid)
+	s.log.stops.afterTransaction()
 
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
@@ -246,8 +251,8 @@ func (g *statementGroup) finish() judge.Step {
 }
 
 // runCommand observes the client's command and adds its steps to the record.
-func (t *measurement) runCommand(ctx context.Context, locks *lockWatch) (err error) {
-	log := &commandLog{locks: locks, byShape: map[string]*statementGroup{}}
+func (t *measurement) runCommand(ctx context.Context, locks *lockWatch, stops *stopWatch) (err error) {
+	log := &commandLog{locks: locks, stops: stops, byShape: map[string]*statementGroup{}}
 	if log.builtins, err = t.readBuiltinFunctions(ctx); err != nil {
 		return err
 	}
@@ -263,7 +268,11 @@ func (t *measurement) runCommand(ctx context.Context, locks *lockWatch) (err err
 		t.step("migration", log.calls.Load(), 0, "statements")
 		return t.Authorize()
 	}
-	if log.ExitStatus, err = t.command.serve(ctx, servedCommand{ast.MigrationCommand, connect, poll}); err != nil {
+	name := ast.MigrationCommand
+	if t.isRollback {
+		name = ast.RollbackCommand
+	}
+	if log.ExitStatus, err = t.command.serve(ctx, servedCommand{name, connect, poll}); err != nil {
 		return err
 	}
 	locks.addDelays(t.command.cpuWaits...)

@@ -114,7 +114,7 @@ func (p *Report) addAdvice(all []diagnosis) {
 		if advice.Script != "" { // the finding's own next step only refers to the script
 			d.Next = ""
 		}
-		isReplaced := d == blocking && safer.HasFiles()
+		isReplaced := d == blocking && safer.hasFiles()
 		// Without findings, the summary is the whole reason, which can include the advice.
 		isRepeated := advice.Script == "" && strings.Contains(d.Summary+d.Next, advice.Text)
 		if !isReplaced && !isRepeated {
@@ -125,14 +125,13 @@ func (p *Report) addAdvice(all []diagnosis) {
 
 	isBlocked := blocking.Blocks && blocking.Verdict == Fail
 	switch {
-	case safer.HasFiles():
+	case safer.hasFiles():
 		if isBlocked && len(safer.Remaining) == 0 {
 			blocking.Next = ""
 		}
 		blocking.Next = strings.TrimSpace(blocking.Next + " " + safer.action())
-		if safer.Proof == nil {
-			blocking.Script = script(ListFiles(safer.Files))
-		}
+	case safer.HasDraft() && safer.Proof == nil:
+		blocking.Next = strings.TrimSpace("To get tested files that replace the whole migration, give --write-safer DIR. " + blocking.Next)
 	case isBlocked && p.lacksRewriteOf(blocking, all):
 		blocking.Next = "Remove the obstacle that is named above, or run the migration in a maintenance window."
 	}
@@ -172,9 +171,8 @@ func (s script) Excerpt() string {
 
 // Caveat returns the sentences that follow the excerpt.
 func (s script) Caveat() string {
-	text := "The script is untested."
 	if omitted := strings.Count(string(s), "\n") + 1 - maxScriptLines; omitted > 0 {
-		text = fmt.Sprintf("The script has %d more lines, which --format json shows, and is untested.", omitted)
+		return fmt.Sprintf("The script has %d more lines, which --format json shows, and is untested.", omitted)
 	}
-	return text + " --write-safer DIR tests the rewrite of a whole migration, and writes its files."
+	return "The script is untested."
 }

@@ -15,17 +15,17 @@ type Files struct {
 
 	ErrorAt Step // has the file and the line of a syntax error that prevented the test
 
-	SaferFiles     []migrations.File // replace the first blocking statement
 	SaferMigration *SaferMigration
 }
 
 // SaferMigration is the rewrite of a whole migration.
 type SaferMigration struct {
-	Files     []migrations.File `json:"files"`
+	Draft     []migrations.File `json:"-"`     // untested, and so never shown
+	Files     []migrations.File `json:"files"` // the draft, once it has passed its test
 	Usage     string            `json:"usage,omitempty"`
 	Remaining []string          `json:"remaining,omitempty"` // as in risk.Rewrite
 	Tool      string            `json:"-"`                   // which runs the files
-	Proof     *Proof            `json:"proof,omitempty"`     // nil if the files are untested
+	Proof     *Proof            `json:"proof,omitempty"`     // nil if the draft is untested
 }
 
 // Proof is the result of a test of a SaferMigration.
@@ -34,24 +34,18 @@ type Proof struct {
 	Rehearsal int64  `json:"rehearsal,omitempty"`
 	Verdict   string `json:"verdict"`
 	Reason    string `json:"reason"`
-	Problem   string `json:"-"` // the reason without the next step
+	Problem   string `json:"-"`                  // the reason without the next step
+	Obstacle  string `json:"obstacle,omitempty"` // why the files are not offered
 
 	IsEqual     *bool    `json:"equal"` // nil if the final states were not compared
 	Differences []string `json:"differences,omitempty"`
 	Counted     []string `json:"counted,omitempty"` // random values, of which only the number was compared
 }
 
-// HasFiles reports whether a migration was rewritten. s may be nil.
-func (s *SaferMigration) HasFiles() bool { return s != nil && len(s.Files) > 0 }
+// HasDraft reports whether a migration was rewritten. s may be nil.
+func (s *SaferMigration) HasDraft() bool { return s != nil && len(s.Draft) > 0 }
 
-// ListFiles prints each file after its name. The names are not comments, so that the whole cannot run as one file.
-func ListFiles(files []migrations.File) string {
-	var texts []string
-	for _, f := range files {
-		texts = append(texts, "==> "+f.Name+" <==\n"+f.Text)
-	}
-	return strings.TrimSpace(strings.Join(texts, "\n"))
-}
+func (s *SaferMigration) hasFiles() bool { return s != nil && len(s.Files) > 0 }
 
 func (s Step) hasPrintableFile() bool { return s.File != "" && migrations.IsPrintable(s.File) }
 
@@ -60,7 +54,9 @@ func (s *SaferMigration) notes() (notes []note) {
 	if s == nil {
 		return nil
 	}
-	if p := s.Proof; p != nil {
+	if p := s.Proof; p != nil && p.Obstacle != "" {
+		notes = append(notes, note{"Safer migration", "no files were written, because " + withPeriod(p.Obstacle)})
+	} else if p != nil {
 		notes = append(notes, note{"Safer migration", p.describeVerdict()}, note{"Its result", p.describeResult()})
 	}
 	for _, remaining := range s.Remaining {
@@ -77,20 +73,10 @@ func (s *SaferMigration) notes() (notes []note) {
 
 // action returns the sentences that say how to use the files.
 func (s *SaferMigration) action() string {
-	action := "Test the safer script before you use it."
-	switch {
-	case s.Proof == nil:
-	case s.Proof.holds():
-		action = "Use the files in " + s.Proof.Directory + "."
-	default:
-		action = "Review the files in " + s.Proof.Directory + " before you use them."
+	if s.Proof.Verdict != Pass {
+		return "Review the files in " + s.Proof.Directory + " before you use them. " + s.Usage
 	}
-	return action + " " + s.Usage
-}
-
-func (p *Proof) holds() bool {
-	isEqual := p.IsEqual != nil && *p.IsEqual
-	return p.Verdict == Pass && isEqual
+	return "Use the files in " + s.Proof.Directory + ". " + s.Usage
 }
 
 func (p *Proof) describeVerdict() string {
@@ -104,17 +90,10 @@ func (p *Proof) describeVerdict() string {
 }
 
 func (p *Proof) describeResult() string {
-	switch {
-	case p.IsEqual == nil:
-		return "the final schema and rows could not be compared with those of the original."
-	case !*p.IsEqual:
-		return "it differs from that of the original in: " + listFirstNames(p.Differences) + "."
-	}
-
-	text := "the final schema and rows equal those of the original, apart from the order of columns, comments, current " +
-		"times and the load's own writes."
+	text := "the final catalog and rows equal those of the original, also if the deployment is interrupted and run again, " +
+		"apart from the order of columns, current times and the load's own writes."
 	if len(p.Counted) > 0 {
-		text += " Generated values were only counted in: " + listFirstNames(p.Counted) + "."
+		text += " Generated values were only counted in: " + ListFirstNames(p.Counted) + "."
 	}
 	return text
 }
@@ -122,7 +101,8 @@ func (p *Proof) describeResult() string {
 // maxDifferences is the number of differences that a report names. JSON lists all.
 const maxDifferences = 5
 
-func listFirstNames(names []string) string {
+// ListFirstNames joins some names, and says how many it has left out.
+func ListFirstNames(names []string) string {
 	if omitted := len(names) - maxDifferences; omitted > 1 {
 		return fmt.Sprintf("%s, and %d more, which --format json lists", strings.Join(names[:maxDifferences], ", "), omitted)
 	}

@@ -29,6 +29,9 @@ type Finding struct {
 // PreventsPass reports whether a finding is a harm or a doubt, rather than a note.
 func (f Finding) PreventsPass() bool { return f.Verdict == Fail || f.Verdict == Unknown }
 
+// IsAboutSecondRun reports whether a finding says that an interrupted migration needs repair, or that this is unknown.
+func (f Finding) IsAboutSecondRun() bool { return f.Check == SecondRunCheck }
+
 // String returns the finding as the reason of a verdict.
 func (f Finding) String() string {
 	text := withPeriod(f.Summary)
@@ -65,6 +68,12 @@ type Advice struct {
 	Text    string `json:"text"`
 	Script  string `json:"script,omitempty"` // safer statements, to which Text refers
 }
+
+// PhaseRollback begins the phase of each step of a down migration.
+const PhaseRollback = "rollback"
+
+// SecondRunCheck names the check that runs an interrupted migration again.
+const SecondRunCheck = "second-run"
 
 // Labels of the findings that do not prevent a pass.
 const (
@@ -103,7 +112,7 @@ func (p *Report) Explain() {
 		switch {
 		case p.Verdict == Pass:
 			causes = causes[min(len(causes), listedCauses):]
-		case label != NoteStatistics && label != NoteDump: // these limit what any verdict proves
+		case !slices.Contains([]string{NoteStatistics, NoteDump, NoteWarning}, label): // these matter with any verdict
 			continue
 		}
 		for _, cause := range causes {

@@ -28,7 +28,6 @@ type JSON struct {
 	SaferMigration *SaferMigration      `json:"safer_migration,omitempty"`
 	Tool           string               `json:"tool,omitempty"`
 	Skipped        []migrations.Skipped `json:"skipped,omitempty"`
-	SaferFiles     []migrations.File    `json:"safer_files,omitempty"`
 	Assumptions    []string             `json:"assumptions,omitempty"`
 }
 
@@ -94,7 +93,7 @@ type jsonQuery struct {
 func (p *Report) json() JSON {
 	out := JSON{Rehearsal: p.ID, Instance: p.Instance, Kind: p.Kind, Verdict: p.Verdict, Reason: p.Reason, Summary: p.Reason,
 		Checks: p.Checks, Steps: []jsonStep{}, Statements: []jsonStatement{}, SaferMigration: p.Files.SaferMigration,
-		Tool: p.Files.Tool, Skipped: p.Files.Skipped, SaferFiles: p.Files.SaferFiles, Assumptions: p.Files.Assumptions}
+		Tool: p.Files.Tool, Skipped: p.Files.Skipped, Assumptions: p.Files.Assumptions}
 	if len(p.Findings) > 0 {
 		out.Summary = p.Findings[0].Summary
 		out.Cause = withPeriod(p.Findings[0].Cause)

@@ -104,13 +104,6 @@ type Unstored struct {
 	FinalState map[string]Digests `json:"final_state,omitempty"` // of what the migration has changed, by name; nil if unknown
 }
 
-// Digests describe an object or the values of a column after a migration.
-type Digests struct {
-	Shape  string `json:"shape"`            // of an object's definition, or of the number of a column's values
-	Values string `json:"values,omitempty"` // empty for an object, and for random values
-	Column string `json:"column,omitempty"` // its qualified name; empty for an object
-}
-
 // Needs describes a migration's resource use. Disk figures are bytes of tables, indexes and temporary files.
 type Needs struct {
 	DiskPeak   int64   `json:"disk_peak"`   // peak increase

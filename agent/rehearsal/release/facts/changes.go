@@ -158,31 +158,36 @@ func Grants(objects []catalog.Object, name string) (grants []Grant) {
 // Dependents returns those of some names that denote a relation, a function or a type before the migration, with the names of all
 // whose definitions use them, also indirectly. A schema counts only beside the keyword SCHEMA. Otherwise its name is a qualifier,
 // which all of its objects use.
-func (s Schema) Dependents(names Names) Names {
-	qualifiers := map[string]bool{}
-	for _, o := range s.Before {
-		if o.Kind == "schema" && !names["schema"] {
-			qualifiers[o.Name] = true
-		}
-	}
+func (s Schema) Dependents(names Names) Names { return s.DependentsLookup()(names) }
 
+// DependentsLookup returns a function like Dependents that is faster for many calls.
+func (s Schema) DependentsLookup() func(Names) Names {
 	users := map[string][]string{}
-	var pending []string
+	schemas, others := Names{}, Names{}
 	for _, o := range s.Before {
 		for used := range difference.NamesIn(o.Definition) {
 			users[used] = append(users[used], NameOf(o))
 		}
-		if names[NameOf(o)] && !qualifiers[o.Name] {
-			pending = append(pending, NameOf(o))
+		if o.Kind == "schema" {
+			schemas[NameOf(o)] = true
+		} else {
+			others[NameOf(o)] = true
 		}
 	}
 
-	found := Names{}
-	for ; len(pending) > 0; pending = pending[1:] {
-		if name := pending[0]; !found[name] {
-			found[name] = true
-			pending = append(pending, users[name]...)
+	return func(names Names) Names {
+		pending := slices.DeleteFunc(slices.Collect(maps.Keys(names)), func(name string) bool {
+			isChangedSchema := schemas[name] && names["schema"]
+			return !others[name] && !isChangedSchema
+		})
+
+		found := Names{}
+		for ; len(pending) > 0; pending = pending[1:] {
+			if name := pending[0]; !found[name] {
+				found[name] = true
+				pending = append(pending, users[name]...)
+			}
 		}
+		return found
 	}
-	return found
 }

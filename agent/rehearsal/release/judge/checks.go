@@ -52,6 +52,7 @@ var checks = []check{
 	{review.PreparedStatement, "prepared statements", appliedMigration, newPreparedCheck},
 	{unknownSize, "size", appliedMigration, newSizeCheck},
 	{"missing-meanwhile", "missing object", appliedMigration, newGapCheck},
+	{"interruption", "interruption", appliedMigration, newInterruptionCheck},
 	{"index-missing-meanwhile", "missing index", appliedMigration, newIndexGapCheck},
 	{"incomplete-instance", phaseDifference, appliedChange, newDifferenceCheck},
 	{"unjudged-statement", "", appliedChange, newUnjudgedCheck},
@@ -65,6 +66,8 @@ var checks = []check{
 	{"incomplete-instance", phaseDifference, appliedMigration, newEnvironmentCheck},
 	{"slow-trigger", "trigger", appliedMigration, newSlowTriggerCheck},
 	{"unread-standby", "standby", appliedMigration, newStandbyCheck},
+	{rollback, "rollback", appliedMigration, newRollbackCheck},
+	{report.SecondRunCheck, "", appliedMigration, newSecondRunCheck},
 	{"statistics", "", everyTest, newStatisticsCheck},
 	{"new-statement", "", everyTest, newQueryCheck},
 }
@@ -76,6 +79,8 @@ const (
 	deadlock    = "deadlock"
 	unknownSize = "unknown-size"
 )
+
+const rollback = "rollback"
 
 // outdatedInstance names the check that questions the results of all others; see questionResults.
 const outdatedInstance = "outdated-instance"

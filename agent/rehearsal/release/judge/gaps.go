@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"maps"
 	"slices"
 
 	"foreshadow/agent/postgres/catalog"
@@ -17,8 +18,15 @@ type Gap struct {
 
 const actionGap = "Remove and restore it in one transaction."
 
-// gapCheck fails a migration that removes for a moment what a frequent statement uses, whether or not a call was due.
-// A statement without a forecast rate is unlikely to meet the gap.
+// isMetBy reports whether a statement names what is missing.
+func (gap Gap) isMetBy(c *Comparison) bool {
+	return slices.ContainsFunc(c.Uses, func(u workload.Use) bool {
+		return u.Relation == gap.Relation && u.Column == gap.Column && u.Binding != workload.ByView
+	})
+}
+
+// gapCheck fails a migration that removes for a moment what a statement uses, however rare that is. After an interruption,
+// the moment lasts until someone repairs it.
 type gapCheck struct {
 	*MigrationFacts
 	*LockFacts
@@ -35,41 +43,22 @@ func (ch gapCheck) run() outcome {
 		return doesNotApply("no name is missing between two transactions")
 	}
 
-	var found findings
-	var remark string
 	var harms []harm
 	for _, gap := range ch.Gaps {
 		name := gap.Relation
 		if gap.Column != "" {
 			name += "." + quote.IdentIfNeeded(gap.Column)
 		}
-		isMissing := func(u workload.Use) bool {
-			hasName := u.Relation == gap.Relation && u.Column == gap.Column
-			return hasName && u.Binding != workload.ByView
+		if slices.ContainsFunc(slices.Collect(maps.Values(ch.Compared)), gap.isMetBy) {
+			return examined(findings{objection(report.Fail, "the application fails while the migration runs",
+				name+" does not exist between two transactions of the migration", actionGap).about(gap.Relation)})
 		}
 
-		for i, c := range ch.Compared {
-			if !slices.ContainsFunc(c.Uses, isMissing) {
-				continue
-			}
-
-			cause := name + " does not exist between two transactions of the migration"
-			if ch.Projection.TotalRate(i) > 0 {
-				found.add(objection(report.Fail, "the application fails while the migration runs", cause,
-					actionGap).about(gap.Relation))
-				return examined(found)
-			}
-			remark = cause
-		}
 		if i := slices.IndexFunc(ch.Schema.Before, func(o catalog.Object) bool { return o.Name == name }); i >= 0 {
 			harms = append(harms, harm{what: "removes " + name + " between two of its transactions", id: "removes " + name + " for a moment",
 				step: ch.stepNaming(ch.Schema.Before[i]), tables: ch.usage.tablesBehind(ch.Schema.Before[i]), use: activity.Any,
 				question: "Does the application use " + name + " during a deployment?", advice: actionGap})
 		}
 	}
-
-	if remark != "" {
-		found.remark("%s, so a rare statement could fail meanwhile", remark)
-	}
-	return examined(append(found, ch.usage.weigh(report.Unknown, "the application may fail while the migration runs", uniqueHarms(harms))...))
+	return examined(ch.usage.weigh(report.Unknown, "the application may fail while the migration runs", uniqueHarms(harms)))
 }

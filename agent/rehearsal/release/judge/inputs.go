@@ -17,6 +17,7 @@ const (
 	InstanceInput      Input = "compare the instance with the primary"
 	LoadBeforeInput    Input = "call the statements before the change"
 	ChangeInput        Input = "apply and observe the change"
+	StopsInput         Input = "examine the states between the transactions"
 	PrivilegesInput    Input = "compare the privileges"
 	ContentionInput    Input = "compare the locks with the primary's transactions"
 	RowsInput          Input = "compare the rows"
@@ -27,11 +28,12 @@ const (
 	ConstraintsInput   Input = "check the constraints on the captured rows"
 	NewStatementsInput Input = "measure the new statements"
 	ApplicationInput   Input = "run the application's check"
+	RollbackInput      Input = "test the rollback"
 )
 
 // Inputs lists all inputs.
-var Inputs = []Input{InstanceInput, LoadBeforeInput, ChangeInput, PrivilegesInput, ContentionInput, RowsInput, LoadAfterInput,
-	BehaviorInput, RoutinesInput, OwnRowsInput, ConstraintsInput, NewStatementsInput, ApplicationInput}
+var Inputs = []Input{InstanceInput, LoadBeforeInput, ChangeInput, StopsInput, PrivilegesInput, ContentionInput, RowsInput,
+	LoadAfterInput, BehaviorInput, RoutinesInput, OwnRowsInput, ConstraintsInput, NewStatementsInput, ApplicationInput, RollbackInput}
 
 // Measured holds the result of each measurement that a test has attempted. No check can hold without its inputs.
 type Measured map[Input]error

@@ -43,6 +43,7 @@ type judgment struct {
 	replay        *replay
 	behavior      *behavior
 	newStatements judgedNewStatements
+	rollback      judgedRollback
 	accessAdvice  string
 }
 
@@ -65,6 +66,7 @@ func Decide(record Record, limits Limits) Result { return decide(record, limits,
 
 func decide(record Record, limits Limits, checks []check) Result {
 	j := newJudgment(record, limits)
+	j.rollback = judgeRollback(record, limits, checks)
 	var outcomes []outcome
 	for _, c := range checks {
 		o := j.runCheck(c)

@@ -70,7 +70,10 @@ type Record struct {
 	OwnRows        []OwnRows
 	NewStatements  *queries.Result // nil if none were given, or if the change failed
 	Application    Application
-	Dismissed      []string // identifiers of statements and of doubts
+	Stops          []Stop
+	SecondRuns     SecondRuns
+	Rollback       *Rollback // nil unless one has run
+	Dismissed      []string  // identifiers of statements and of doubts
 }
 
 // MigrationFacts describes the change, and how it has ended.

@@ -67,6 +67,7 @@ func (w *reportWriter) addSteps() {
 		}
 		w.result.Steps = append(w.result.Steps, s.Step)
 	}
+	w.result.Steps = append(w.result.Steps, w.rollback.steps...)
 }
 
 // add records a finding, unless another check has found the same.
@@ -121,7 +122,7 @@ func (w *reportWriter) summarizePass() string {
 // addFindings adds the findings, marks their steps, and lists them among the steps.
 func (w *reportWriter) addFindings() {
 	for i, f := range w.found {
-		if f.PreventsPass() && f.Step == 0 {
+		if f.PreventsPass() && f.Step == 0 && f.Check != rollback {
 			w.attribute(&f)
 		}
 		if f.PreventsPass() {
@@ -231,7 +232,6 @@ func (w *reportWriter) addRemarks() {
 		n.AddIf(w.result.FullSize != nil, "by the estimate for the full size, %s", needs)
 	}
 
-	w.remarkOnInterruptedBuilds()
 	w.result.AddRemarks(slices.Concat(n, w.remarks)...)
 	if w.Kind != QueriesOnly {
 		w.result.AddRemarks(slices.Concat(w.describeInstance(), w.Projection.Remarks())...)

@@ -36,7 +36,8 @@ func (s *supply) missing() (missing Input, err error) {
 
 func (s *supply) limits() Limits            { return s.from.Limits }
 func (s *supply) dismissed() []string       { return s.from.Dismissed }
-func (s *supply) activity() activity.Record { return s.from.Activity } // without it, nothing excuses a harm
+func (s *supply) activity() activity.Record { return s.from.Activity }   // without it, nothing excuses a harm
+func (s *supply) secondRuns() SecondRuns    { return s.from.SecondRuns } // these only warn
 
 func (s *supply) migration() *MigrationFacts {
 	s.need(ChangeInput)
@@ -108,6 +109,16 @@ func (s *supply) newStatements() judgedNewStatements {
 func (s *supply) application() Application {
 	s.need(ApplicationInput)
 	return s.from.Application
+}
+
+func (s *supply) stops() []Stop {
+	s.need(StopsInput)
+	return s.from.Stops
+}
+
+func (s *supply) rollback() judgedRollback {
+	s.need(RollbackInput)
+	return s.from.rollback
 }
 
 func (s *supply) footprint() footprint {

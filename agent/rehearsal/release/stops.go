@@ -1,0 +1,201 @@
+package release
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/agent/postgres/inventory"
+	"foreshadow/agent/postgres/ledger"
+	"foreshadow/agent/rehearsal/release/facts"
+	"foreshadow/agent/rehearsal/release/judge"
+	"foreshadow/forecast/risk"
+)
+
+// slowCall is the time from which a statement is only planned at a stop, because a migration can have many stops.
+const slowCall = 100 * time.Millisecond
+
+// stopWatch examines the candidate between the transactions of a migration, where an interrupted deployment would leave
+// the application. It does so when the next change is about to run, so a migration in one transaction costs nothing.
+type stopWatch struct {
+	t     *measurement
+	locks *lockWatch
+	isOff bool
+
+	mu          sync.Mutex
+	sent        facts.Names // in the changes since the last stop
+	lastStep    int         // that has changed something
+	isCommitted bool        // a transaction has ended since that step
+	examinedAt  time.Time
+
+	// These are set at the first stop.
+	dependents func(facts.Names) facts.Names
+	objects    map[int][]string // that each statement of the load uses
+
+	stops  []judge.Stop
+	guards []presentGuards // one for each stop
+	err    error
+}
+
+// presentGuards holds the OIDs of the constraints, unique indexes, triggers and policies that were in force on some tables.
+type presentGuards struct {
+	tables facts.Names
+	oids   map[uint32]bool
+}
+
+// beforeStatement must be called before a session of the migration sends a statement.
+func (w *stopWatch) beforeStatement(ctx context.Context, step int, sql string) {
+	if kind, _ := classifyStatement(sql); kind < rowChange || w.isOff {
+		return
+	}
+	names := difference.NamesIn(sql)
+	isBookkeeping := w.t.Kind == judge.Command && slices.ContainsFunc(slices.Collect(maps.Keys(names)), isToolTableName)
+	if isBookkeeping {
+		return
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.isCommitted && w.err == nil && !w.locks.isBlocking(ctx) {
+		w.err = w.examine(ctx)
+		w.sent = nil
+	}
+	w.isCommitted = false
+
+	if w.sent == nil {
+		w.sent = facts.Names{}
+	}
+	maps.Copy(w.sent, names)
+	w.lastStep = step
+}
+
+func isToolTableName(name string) bool { return ledger.IsToolTable(name) }
+
+// afterTransaction must be called when a session of the migration has ended a transaction.
+func (w *stopWatch) afterTransaction() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.isCommitted = w.sent != nil
+}
+
+// examine calls the statements that the changes since the last stop can reach, and lists the guards of their tables.
+func (w *stopWatch) examine(ctx context.Context) error {
+	t := w.t
+	if w.dependents == nil {
+		w.dependents = t.Schema.DependentsLookup()
+		w.objects = t.ObjectsOfStatements()
+	}
+	maps.Copy(w.sent, w.locks.tablesLockedSince(w.examinedAt))
+	w.examinedAt = time.Now()
+	reached := w.dependents(t.Owners.WithTables(w.sent))
+	if len(reached) == 0 {
+		return nil
+	}
+
+	stop := judge.Stop{Step: w.lastStep}
+	if t.hasLoad() {
+		o, err := t.workload(ctx, t.candidate)
+		if err != nil {
+			return err
+		}
+		o.PlanOnly = map[int]bool{}
+		for i, p := range t.Before {
+			o.PlanOnly[i] = p.TimedOut() || p.Result().P50 > slowCall
+		}
+		if stop.Probes, err = t.replay.Probe(ctx, o, func(i int) bool { return reached.HasAny(w.objects[i]...) }); err != nil {
+			return err
+		}
+	}
+
+	w.stops = append(w.stops, stop)
+	w.guards = append(w.guards, presentGuards{reached, w.locks.readGuards(ctx, reached)})
+	return nil
+}
+
+// finish returns the stops with the guards that each lacks, although they are in force before and after the migration.
+func (w *stopWatch) finish(before, after *inventory.Inventory) []judge.Stop {
+	if len(w.stops) == 0 {
+		return nil
+	}
+
+	partners := inventory.Partners(before, after)
+	for _, old := range before.Objects {
+		final := partners[old]
+		if !isGuard(old) || final == nil || !isGuard(final) {
+			continue
+		}
+
+		isPresent := func(g presentGuards) bool {
+			return !g.tables[old.Relation.Name] || g.oids[old.OID] || g.oids[final.OID] || g.hasIndexOf(final)
+		}
+		if i := slices.IndexFunc(w.guards, func(g presentGuards) bool { return !isPresent(g) }); i >= 0 {
+			w.stops[i].MissingGuards = append(w.stops[i].MissingGuards, old)
+		}
+	}
+	return w.stops
+}
+
+// hasIndexOf reports whether the index of a unique constraint is in force, which can be so before the constraint adopts it.
+func (g presentGuards) hasIndexOf(constraint *inventory.Object) bool {
+	return constraint.Attributes["contype"] == "u" && slices.ContainsFunc(constraint.Dependents, func(o *inventory.Object) bool {
+		return o.IsInternal && g.oids[o.OID]
+	})
+}
+
+// isGuard reports whether an object restricts or acts on the rows of a table. A table stands for its row-level security.
+func isGuard(o *inventory.Object) bool {
+	switch {
+	case o.Relation == nil, o.IsInternal:
+		return false
+	case o.Is(inventory.Table):
+		return o.IsSet("relrowsecurity")
+	case o.Is(inventory.Index):
+		return o.IsSet("indisunique") && o.IsSet("indisvalid")
+	case o.Is(inventory.Trigger):
+		return o.Attributes["tgenabled"] != "D"
+	case o.Is(inventory.Constraint): // a trigger or a column has the effect of the other kinds
+		return !slices.Contains([]string{"t", "n"}, o.Attributes["contype"])
+	}
+	return o.Is(inventory.Policy)
+}
+
+// isBlocking reports whether a session of the migration holds a lock for which a call of the load could wait.
+func (w *lockWatch) isBlocking(ctx context.Context) bool {
+	w.poll(ctx)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, s := range w.sessions {
+		for name := range s.locks {
+			if name.mode >= risk.RowExclusive && name.onTable() && !isToolTableName(difference.LastName(name.relation)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// tablesLockedSince also finds the tables that code, triggers and cascades have changed.
+func (w *lockWatch) tablesLockedSince(since time.Time) facts.Names {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	names := facts.Names{}
+	for _, h := range w.holds {
+		if h.Released.After(since) {
+			names[difference.LastName(h.Relation)] = true
+		}
+	}
+	return names
+}
+
+func (w *lockWatch) readGuards(ctx context.Context, tables facts.Names) map[uint32]bool {
+	w.querying.Lock()
+	defer w.querying.Unlock()
+	oids := map[uint32]bool{}
+	for _, row := range watchRows[struct{ OID uint32 }](ctx, w, sqlFile("guards"), slices.Collect(maps.Keys(tables))) {
+		oids[row.OID] = true
+	}
+	return oids
+}
