@@ -164,10 +164,12 @@ func (m Migrations) parametersFor(plan *migrations.Plan, given parameters) param
 // addPlan names the tool, the skipped files and the places of findings, and turns a rewrite into the tool's files.
 func addPlan(r *report.Report, plan *migrations.Plan) {
 	r.Files.Tool = plan.Tool
-	r.Files.Skipped = plan.Skipped
+	r.Files.Skipped = slices.DeleteFunc(slices.Clone(plan.Skipped), func(s migrations.Skipped) bool {
+		return plan.Rollback != nil && s.Reason == "down migration"
+	})
 	r.Files.Assumptions = plan.Assumptions
 	r.AddRemarks(plan.Remarks...)
-	r.AddRemarks(summarizeSkipped(plan.Skipped)...)
+	r.AddRemarks(summarizeSkipped(r.Files.Skipped)...)
 	locateSteps(r, plan)
 	addRewrite(r, plan.Replace)
 	if plan.ClearFailure != "" && slices.ContainsFunc(r.Findings, report.Finding.IsAboutSecondRun) {

@@ -68,7 +68,7 @@ func rollBack(ctx context.Context, t *measurement) (err error) {
 		return err
 	}
 	result.Record = down.Record
-	if !down.stopped && !down.Uncommitted {
+	if result.IsComplete = !down.stopped && !down.Uncommitted; result.IsComplete {
 		result.Differences = unrestoredObjects(t, down)
 		if result.Losses, err = t.roundTrip.findLosses(ctx, t); err != nil {
 			return err

@@ -18,6 +18,7 @@ type Rollback struct {
 	Record Record // with the facts on errors and locks
 	Writes int64  // the calls that were committed before it
 
+	IsComplete  bool               // it has run to its end, and its result was compared
 	Differences []inventory.Change // from the catalog before the migration
 	Losses      []RollbackLoss
 }
@@ -51,6 +52,7 @@ func judgeRollback(record Record, limits Limits, all []check) judgedRollback {
 	result := decide(down, limits, slices.DeleteFunc(slices.Clone(all), func(c check) bool { return !slices.Contains(downChecks, c.name) }))
 	for _, s := range result.Steps[:len(down.Steps)] {
 		s.Phase = strings.Replace(s.Phase, "migration", report.PhaseRollback, 1)
+		s.Detail = report.Notes{s.Detail, "part of the rollback"}.String()
 		judged.steps = append(judged.steps, s)
 	}
 
@@ -62,6 +64,7 @@ func judgeRollback(record Record, limits Limits, all []check) judgedRollback {
 			f.Summary = "in the rollback, " + f.Summary
 		}
 		f.Summary = strings.Replace(f.Summary, "the migration", "the rollback", 1)
+		f.Cause = strings.Replace(f.Cause, "the migration", "the rollback", 1)
 		f.Suspects = nil
 		if f.Step > 0 {
 			f.Step += len(record.Steps)
@@ -85,12 +88,9 @@ func (ch rollbackCheck) run() outcome {
 		return doesNotApply("no rollback was given")
 	}
 
-	found := slices.Clone(ch.findings)
-	found.add(ch.judgeLosses()...)
-	found.add(ch.judgeDifferences()...)
-	if len(found) == 0 {
-		found.note(report.NoteChecked, "the rollback restores the schema and the rows, after %s of the application",
-			count(int(ch.Writes), "write"))
+	found := slices.Concat(ch.findings, ch.judgeLosses(), ch.judgeDifferences())
+	if ch.IsComplete && len(ch.Losses)+len(ch.Differences) == 0 {
+		found.remark("the rollback restores the schema and the rows, after %s of the application", count(int(ch.Writes), "write"))
 	}
 	found.add(ch.warnOfNewVersion()...)
 	return examined(found)
