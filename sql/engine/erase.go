@@ -40,6 +40,9 @@ const tableOIDSQL = `SELECT c.oid FROM pg_catalog.pg_class c JOIN pg_catalog.pg_
 	WHERE n.nspname = $1 AND c.relname = $2`
 
 // erase resolves the table's name. A table that no longer exists has OID 0, and the planner looks for it in the history.
+// Selecting rows by other columns than keys requires SELECT, which on a materialized view may be limited to the columns
+// in the condition. A dropped view has no privileges, so that requires a role that may read everything. ERASE COLUMN
+// selects no rows, and does not require SELECT.
 func erase(st ast.Erase) handler {
 	return governed("ERASE", st, "", func(ctx context.Context, s *proposer, in *Intent) (bool, error) {
 		if s.login.Account == "" { // checked before planning, which searches the history

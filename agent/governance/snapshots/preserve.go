@@ -37,7 +37,7 @@ func Covers(p evidence.Planned, tables []*table.Table) bool {
 }
 
 // Preserve calls erase, and keeps the rest of each snapshot verifiable. The erasure's receipt must begin with the result.
-// It can be repeated after an interruption.
+// It can be repeated after an interruption. Statements on the database's snapshots wait until it returns.
 func (k *Keeper) Preserve(ctx context.Context, e Erasure, erase func() error) (receiptPrefix string, err error) {
 	unlock, err := k.lock(ctx, e.Request.Target.Source, exclusive)
 	if err != nil {

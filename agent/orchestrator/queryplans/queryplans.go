@@ -116,6 +116,7 @@ func examinePlans[T any](ctx context.Context, e *Examiner, of, name string,
 }
 
 // Scratch returns a server for index advice on an instance. Run it and all work on the server under WithHostDiskGuard.
+// An instance without rows is not copied, so plan_changes and EXPLAIN of a write on it wait for the search's locks.
 func (e *Examiner) Scratch(ctx context.Context, name string) (s host.Scratch, err error) {
 	i, err := e.Registry.Lookup(name)
 	if err != nil {

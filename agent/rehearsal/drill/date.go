@@ -44,7 +44,7 @@ func (d *drill) estimateDates(ctx context.Context) {
 
 // dateRange returns an early and a late date around the median date. They are the dates on which the p90 and p10
 // forecasts of the dominant factor (load or data volume) reach its p50 value at the median date. A date is zero if the
-// growth is unknown or never reaches that value.
+// growth is unknown or never reaches that value. The growth of the load is unknown until three weeks of it are measured.
 func (d *drill) dateRange(ctx context.Context, s rehearsal.Source, median time.Time) (early, late time.Time, err error) {
 	now := d.Now()
 	if !median.After(now) {

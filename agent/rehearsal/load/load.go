@@ -123,6 +123,7 @@ func (t *Trial) run(ctx context.Context, duration time.Duration) (err error) {
 
 const headroomSteps = 12
 
+// search finds the headroom. It consists of several short runs at different loads, so its report has no timeline.
 func (t *Trial) search(ctx context.Context, o workload.Options, duration time.Duration) error {
 	o.Duration = max(duration/headroomSteps, time.Second)
 	h, err := workload.FindHeadroom(ctx, o, workload.Search{Goal: t.Options.goal})

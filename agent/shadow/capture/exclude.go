@@ -64,6 +64,7 @@ func (s *Source) excludeFromCatalog(ctx context.Context, c *pgx.Conn, cat *Catal
 }
 
 // applyExclusions marks excluded tables, and removes excluded columns from the definitions, so that no query names them.
+// When an exclusion is lifted, the values are missing from the shadow, so the table is copied again.
 func (s *Source) applyExclusions(tables []Table) {
 	all := s.o.Exclusions.Current()
 	for i := range tables {

@@ -12,7 +12,8 @@ import (
 )
 
 // An online type change adds a column, copies the values, drops the old column and gives its name to the new one.
-// The functions in this file recognize that from the table's definitions.
+// The functions in this file recognize that from the table's definitions, so that row versions and differences treat
+// the old and the new column as one, as after the migration of a key to bigint.
 
 // successors maps the attribute numbers of the columns that were replaced in this way to those of their replacements.
 func (t *Table) successors(from, to *change.Relation) map[int16]int16 {

@@ -19,6 +19,8 @@ var validity = Rows{
 
 // versions selects every row version that was valid during an interval, with its validity and the columns at the
 // interval's end. Current versions have no end. In an old definition, versions end when the columns changed.
+// The query is slow on a table that is not fully replicated, because it examines each of its retained commits to find
+// the times of the versions.
 func (h History) versions(p history.Ref) (Rows, error) {
 	from, to, i, err := h.interval(p)
 	if err != nil {

@@ -21,6 +21,7 @@ func (c *comparison) date(days int) time.Time {
 
 // dateChanges finds the first change of each variant. A plan can change several times, so the result depends on which
 // days are planned. Those days therefore do not depend on the horizon, which only ends the search.
+// A plan that appears and disappears between two of them is missed.
 func (c *comparison) dateChanges(ctx context.Context, variants []*variant) error {
 	for from := 0; len(variants) > 0 && c.date(from).Before(c.Until); {
 		until := from + max(minStepDays, from/2)

@@ -1,6 +1,7 @@
 // Package kubernetes runs predictive instances in Kubernetes. Each instance is a StatefulSet with one pod and one
 // volume, or a CloudNativePG Cluster. A network policy admits only the agent and blocks outbound traffic. The package
-// does not deal with forecasts, approvals or rows.
+// does not deal with forecasts, approvals or rows. The agent, and not the pod, reads an instance's rows from the shadow
+// and generates the load of its tests.
 package kubernetes
 
 import (
