@@ -2,7 +2,6 @@ package inventory
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -18,11 +17,14 @@ func (i *Inventory) Definitions(include func(*Object) bool) map[string]string {
 		}
 
 		name := o.String()
-		attributes := maps.Clone(o.Attributes)
-		delete(attributes, LastValue)
 		if o.HasChosenName() {
 			name = "an inherited or not-null " + o.Kind + " of " + o.Relation.Identity
-			maps.DeleteFunc(attributes, func(attribute, _ string) bool { return slices.Contains(nameColumns, attribute) })
+		}
+		attributes := map[string]string{}
+		for attribute := range o.Attributes {
+			if value := o.Comparable(attribute); value != "" {
+				attributes[attribute] = value
+			}
 		}
 		texts[name] = append(texts[name], fmt.Sprint(attributes)) // a map is printed in the order of its keys
 	}

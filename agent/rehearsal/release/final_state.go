@@ -17,7 +17,6 @@ import (
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/inventory"
 	"foreshadow/agent/rehearsal"
-	"foreshadow/agent/rehearsal/release/facts"
 	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/agent/rehearsal/report"
 	"foreshadow/sql/quote"
@@ -33,7 +32,7 @@ func digest(name string, value []byte) string {
 	return hex.EncodeToString(mac.Sum(nil)[:12])
 }
 
-const volatileFunctionsSQL = `SELECT proname::text FROM pg_proc WHERE provolatile = 'v' AND proname = ANY ($1)`
+const volatileFunctionsSQL = `SELECT DISTINCT proname::text FROM pg_proc WHERE provolatile = 'v'`
 
 // readFinalState describes what the migration has made of the copy, so that the results of two migrations can be compared. It
 // returns digests of each changed object, and of each column of a changed table.
@@ -126,21 +125,12 @@ func readFinalColumns(ctx context.Context, t *measurement, server *host.Lease, t
 		return nil, err
 	}
 
-	var assigned []string // by statements that call a volatile function
-	for _, s := range t.Steps {
-		i := slices.IndexFunc(s.Facts.Writes, func(w facts.Write) bool { return w.Table == table.Name && w.Assigned != nil })
-		if i < 0 {
-			continue
-		}
-		names := slices.Collect(maps.Keys(difference.NamesIn(cmp.Or(s.SQL, s.Text))))
-		volatile, err := rehearsal.OwnerRows[struct{ Name string }](ctx, server, volatileFunctionsSQL, names)
-		if err != nil {
+	if t.randomColumns == nil {
+		if t.randomColumns, err = readRandomColumns(ctx, t, server); err != nil {
 			return nil, err
 		}
-		if len(volatile) > 0 {
-			assigned = append(assigned, s.Facts.Writes[i].Assigned...)
-		}
 	}
+	assigned := t.randomColumns[table.Name]
 
 	for i, c := range columns {
 		existed := slices.ContainsFunc(t.Schema.Before, func(o catalog.Object) bool {
@@ -150,6 +140,25 @@ func readFinalColumns(ctx context.Context, t *measurement, server *host.Lease, t
 		columns[i].IsRandom = c.IsRandom && getsDefault || slices.Contains(assigned, c.Name)
 	}
 	return columns, nil
+}
+
+// readRandomColumns returns the columns of each table that are assigned by a statement that calls a volatile function.
+func readRandomColumns(ctx context.Context, t *measurement, server *host.Lease) (map[string][]string, error) {
+	rows, err := rehearsal.OwnerRows[struct{ Name string }](ctx, server, volatileFunctionsSQL)
+	var volatile []string
+	for _, row := range rows {
+		volatile = append(volatile, row.Name)
+	}
+
+	assigned := map[string][]string{}
+	for _, s := range t.Steps {
+		if len(s.Facts.Writes) > 0 && difference.NamesIn(cmp.Or(s.SQL, s.Text)).HasAny(volatile...) {
+			for _, w := range s.Facts.Writes {
+				assigned[w.Table] = append(assigned[w.Table], w.Assigned...)
+			}
+		}
+	}
+	return assigned, err
 }
 
 // addColumnDigests adds a digest of the number of each column's values and, unless they are random, a digest of the values. That

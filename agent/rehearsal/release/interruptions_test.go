@@ -14,6 +14,10 @@ const guardedShopSQL = `GRANT CREATE ON DATABASE next TO foreshadow_approver; SE
 	CREATE TRIGGER count_change BEFORE UPDATE ON items FOR EACH ROW EXECUTE FUNCTION count_change();
 	CREATE TABLE large AS SELECT i AS id, i AS cents, repeat('x', 500) AS filler FROM generate_series(1, 20000) i;
 	ALTER TABLE large ADD PRIMARY KEY (id);
+	CREATE TABLE prices AS SELECT 1 AS id, 5 AS cents; ALTER TABLE prices ADD FOREIGN KEY (id) REFERENCES large;
+	ALTER TABLE prices ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE POLICY everything ON prices USING (true);
+	CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE ''a superuser has run this''; END';
+	CREATE TRIGGER refuse BEFORE TRUNCATE ON large EXECUTE FUNCTION refuse(); ALTER TABLE large ENABLE ALWAYS TRIGGER refuse;
 	CREATE TABLE parts (day int) PARTITION BY LIST (day);
 	CREATE TABLE part_1 PARTITION OF parts FOR VALUES IN (1);
 	ANALYZE items, large`
@@ -39,6 +43,8 @@ func TestHarmBetweenTransactionsFails(t *testing.T) {
 			"VALUES ($1, $2, $3) fails: null value"},
 		"a trigger is disabled": {"ALTER TABLE items DISABLE TRIGGER count_change; ALTER TABLE items ENABLE TRIGGER count_change",
 			"trigger count_change on public.items is not in force"},
+		"the next transaction begins with a lock": {"ALTER TABLE items DISABLE TRIGGER count_change;" +
+			"BEGIN; LOCK items; ALTER TABLE items ENABLE TRIGGER count_change; COMMIT", "trigger count_change on public.items is not in force"},
 		"a key is replaced": {"ALTER TABLE orders DROP CONSTRAINT orders_pkey; ALTER TABLE orders ADD PRIMARY KEY (id)",
 			"constraint orders_pkey on public.orders is not in force"},
 		"an index is missing": {"ALTER TABLE items DROP CONSTRAINT items_code_key; ALTER TABLE items ADD UNIQUE (code)",
@@ -58,6 +64,19 @@ func TestHarmBetweenTransactionsFails(t *testing.T) {
 				t.Errorf("%s with transaction %s: got %s: %s\nwant a harm = %t: %s", name, transaction, p.Verdict, text, isHarmful, c.want)
 			}
 		}
+	}
+}
+
+func TestGuardThatIsReplacedInEachTransactionRemainsInForce(t *testing.T) {
+	t.Parallel()
+	const replace = "ALTER TABLE items DROP CONSTRAINT items_code_key, ADD CONSTRAINT items_code_key UNIQUE (code);"
+	p, err := Run(t.Context(), newRunnerWithoutLoad(t, guardedShopSQL), Request{Instance: "next", Script: replace + replace,
+		Params: map[string]string{"transaction": "off", "second_runs": "off"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if text := wholeText(p); strings.Contains(text, "[interruption]") {
+		t.Errorf("got %s, want no missing guard", text)
 	}
 }
 
@@ -81,6 +100,8 @@ func TestSecondRunAfterEachStop(t *testing.T) {
 			[]string{"stops before ALTER TABLE customers ADD b int, a second run fails at ALTER TABLE customers ADD a int", "by hand"}},
 		"a backfill of a large table runs twice": {"DO $$ BEGIN UPDATE large SET cents = cents * 100; COMMIT; END $$", "",
 			[]string{"stops inside DO", "wrong result in values of public.large.cents"}},
+		"a write to a table that refers to a large one runs twice": {"UPDATE prices SET cents = cents + 1; ANALYZE prices", "",
+			[]string{"wrong result in values of public.prices.cents"}},
 		"a later file needs a setting": {"CREATE SCHEMA other; SET search_path = other;\nCREATE TABLE new (id int)", "2",
 			[]string{"wrong result in column other.new.id"}},
 		"a partition remains half detached": {"ALTER TABLE parts DETACH PARTITION part_1 CONCURRENTLY", "",

@@ -92,12 +92,13 @@ type measurement struct {
 	secondRuns                  *secondRuns // nil if none is to be tried
 	roundTrip                   *roundTrip  // nil unless a rollback is to follow
 
-	exercises   []workload.Exercise // that remain to be observed
-	ddl         []loggedCommand
-	rowLocks    rowLocks
-	callsBefore callCounts // of the primary, at the start of the test
-	finalState  map[string]report.Digests
-	sequences   []sequencePosition // that the check of the application has found on the candidate
+	exercises     []workload.Exercise // that remain to be observed
+	ddl           []loggedCommand
+	rowLocks      rowLocks
+	callsBefore   callCounts // of the primary, at the start of the test
+	finalState    map[string]report.Digests
+	randomColumns map[string][]string // by table; nil until readRandomColumns
+	sequences     []sequencePosition  // that the check of the application has found on the candidate
 
 	migratedAt time.Time
 	events     []report.Event // of the migration, with times relative to migratedAt
@@ -299,6 +300,9 @@ func (t *measurement) measureCandidate(ctx context.Context) error {
 	t.MissingAccess = t.readMissingAccess(ctx)
 	compareAgain(ctx, t)
 	if t.Kind.IsMigration() && !t.stopped { // last, because both commit their writes
+		if t.roundTrip != nil && !t.attempt(ctx, judge.RollbackInput, t.roundTrip.readMigrated) {
+			t.roundTrip = nil
+		}
 		t.attempt(ctx, judge.ApplicationInput, checkApplicationAfter)
 		t.attempt(ctx, judge.RollbackInput, rollBack)
 	}

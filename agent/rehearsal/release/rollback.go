@@ -59,7 +59,10 @@ func rollBack(ctx context.Context, t *measurement) (err error) {
 	}
 
 	result := &judge.Rollback{}
-	if result.Writes, err = t.roundTrip.observeWrites(ctx, t, commitWrites); err != nil {
+	if result.Writes, err = commitWrites(ctx, t); err != nil {
+		return err
+	}
+	if err := t.roundTrip.accountForWrites(ctx, t); err != nil {
 		return err
 	}
 
@@ -164,12 +167,14 @@ func unrestoredObjects(up, down *measurement) []inventory.Change {
 	isUnpaired := map[*inventory.Object]bool{}
 	for i, c := range changes {
 		isUnpaired[c.Object()] = c.Before == nil || c.After == nil
-		changes[i].Attributes = slices.DeleteFunc(c.Attributes, func(name string) bool { return name == inventory.LastValue })
+		changes[i].Attributes = slices.DeleteFunc(c.Attributes, func(name string) bool {
+			return c.Before.Comparable(name) == c.After.Comparable(name)
+		})
 	}
 
 	return slices.DeleteFunc(changes, func(c inventory.Change) bool {
 		o := c.Object()
-		isEqual := !isUnpaired[o] && (len(c.Attributes) == 0 || o.HasChosenName() && c.IsRenamed() && len(c.Attributes) == 1)
+		isEqual := !isUnpaired[o] && len(c.Attributes) == 0
 		followsParent := slices.ContainsFunc(o.Parents, func(parent *inventory.Object) bool { return isUnpaired[parent] })
 		isOfTool := o.Relation != nil && up.IsToolTableName(o.Relation.Name)
 		return isEqual || followsParent || isOfTool || o.FollowsForeignKey() || !isMigrated[o.String()]

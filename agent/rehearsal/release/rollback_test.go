@@ -11,7 +11,9 @@ import (
 //suite:newest
 func TestRollbackMustRestoreTheSchemaAndTheRows(t *testing.T) {
 	t.Parallel()
-	runner := newRunnerWithoutLoad(t)
+	runner := newRunnerWithoutLoad(t, `SET ROLE foreshadow_approver;
+		CREATE TABLE notes (id int PRIMARY KEY, kind varchar(20) CHECK (kind IN ('a', 'b')), updated_at timestamptz);
+		INSERT INTO notes VALUES (1, 'a', '2020-01-01')`)
 	const (
 		load      = "20/s: INSERT INTO orders (id, state, total) VALUES ($1, $2, $3)\n20/s: UPDATE orders SET total = $2 WHERE id = $1"
 		addColumn = "CREATE TYPE mood AS ENUM ('fine'); ALTER TABLE orders ADD mood mood"
@@ -25,7 +27,10 @@ func TestRollbackMustRestoreTheSchemaAndTheRows(t *testing.T) {
 		isHarmful            bool
 		want                 string
 	}{
-		"complete":       {addColumn, "ALTER TABLE orders DROP mood; DROP TYPE mood", "", false, restores},
+		"complete": {addColumn, "ALTER TABLE orders DROP mood; DROP TYPE mood", "", false, restores},
+		"an expression gets other casts, and a row is touched": {
+			"ALTER TABLE notes ALTER kind TYPE varchar(50); UPDATE notes SET updated_at = now()",
+			"ALTER TABLE notes ALTER kind TYPE varchar(20)", "", false, restores},
 		"a type remains": {addColumn, "ALTER TABLE orders DROP mood", "", true, "type public.mood remains after the rollback"},
 		"an error":       {addColumn, "DROP TYPE mood", "", true, "cannot drop type mood"},
 		"a lock": {addColumn, "ALTER TABLE orders DROP mood; DROP TYPE mood; SELECT pg_sleep(4)", "", true,

@@ -29,8 +29,8 @@ type followedTable struct {
 	tableState     // before the migration
 	share      int // one in so many keys is followed
 
-	original tableCensus
-	added    int64 // the number of rows that the writes have added
+	original, migrated tableCensus
+	added              int64 // the number of rows that the writes have added
 }
 
 // tableCensus holds the number of a table's rows, and some of these by the hashes of their keys. Each has a hash for each of
@@ -76,12 +76,19 @@ func (r *roundTrip) readCensus(ctx context.Context, t *measurement, table *follo
 		return c, nil
 	}
 
+	columns, err := rehearsal.OwnerRows[finalColumn](ctx, t.candidate, sqlFile("final_columns"), current.OID)
+	if err != nil {
+		return c, err
+	}
+
 	var key, values []string
 	hasKey := slices.ContainsFunc(table.Columns, func(column columnState) bool { return column.Key })
 	for _, old := range table.Columns {
 		value := "NULL"
-		if name := currentName(table.tableState, old, current); name != "" {
-			value = quote.Ident(name)
+		name := currentName(table.tableState, old, current)
+		if i := slices.IndexFunc(columns, func(c finalColumn) bool { return c.Name == name }); i >= 0 {
+			columns[i].IsTime = columns[i].IsTime && !old.Key
+			value = columns[i].value()
 		}
 		values = append(values, value)
 		if old.Key {
@@ -157,32 +164,30 @@ func (r *roundTrip) readAll(ctx context.Context, t *measurement) (all []tableCen
 	return all, nil
 }
 
-// observeWrites calls write, and stops following the rows that it has changed.
-func (r *roundTrip) observeWrites(ctx context.Context, t *measurement,
-	write func(context.Context, *measurement) (int64, error)) (calls int64, _ error) {
-	before, err := r.readAll(ctx, t)
-	if err != nil {
-		return 0, err
+// readMigrated must follow the migration, and precede all writes that are committed before the rollback.
+func (r *roundTrip) readMigrated(ctx context.Context, t *measurement) error {
+	all, err := r.readAll(ctx, t)
+	for i, census := range all {
+		r.tables[i].migrated = census
 	}
-	if calls, err = write(ctx, t); err != nil || calls == 0 {
-		return 0, err
-	}
-	after, err := r.readAll(ctx, t)
-	if err != nil {
-		return 0, err
-	}
+	return err
+}
 
-	for i, table := range r.tables {
-		table.added = after[i].count - before[i].count
+// accountForWrites counts the rows that were added since readMigrated, and stops following those that were changed.
+func (r *roundTrip) accountForWrites(ctx context.Context, t *measurement) error {
+	all, err := r.readAll(ctx, t)
+	for i, written := range all {
+		table := r.tables[i]
+		table.added = written.count - table.migrated.count
+		hasOtherKeys := table.migrated.count >= table.original.count // unless the migration has deleted a missing row
 		for key := range table.original.rows {
-			// If the migration has changed the key, the writes may have reached any row that still exists.
-			isUnknown := before[i].rows[key] == nil && before[i].count >= table.original.count && before[i].count > 0
-			if isUnknown || !slices.Equal(before[i].rows[key], after[i].rows[key]) {
+			row := table.migrated.rows[key]
+			if row == nil && hasOtherKeys || !slices.Equal(row, written.rows[key]) {
 				delete(table.original.rows, key)
 			}
 		}
 	}
-	return calls, nil
+	return err
 }
 
 // findLosses compares the tables after the rollback with the original ones. The catalogs show missing tables and columns.
@@ -192,6 +197,7 @@ func (r *roundTrip) findLosses(ctx context.Context, t *measurement) (losses []ju
 		return nil, err
 	}
 
+	now := maphash.String(r.seed, "now") // see finalColumn.value
 	for i, table := range r.tables {
 		final := all[i]
 		loss := judge.RollbackLoss{Schema: table.Schema, Table: table.Name, Values: map[string]int64{},
@@ -205,7 +211,9 @@ func (r *roundTrip) findLosses(ctx context.Context, t *measurement) (losses []ju
 			}
 			loss.Compared++
 			for n, column := range table.Columns {
-				if old[n] != 0 && old[n] != row[n] {
+				// A trigger or the application notes the time of each change of a row.
+				isTouched := row[n] == now && table.migrated.rows[key] != nil && table.migrated.rows[key][n] != 0
+				if old[n] != 0 && old[n] != row[n] && !isTouched {
 					loss.Values[column.Name]++
 				}
 			}

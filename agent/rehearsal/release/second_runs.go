@@ -75,6 +75,7 @@ func (s *secondRuns) tryStops(ctx context.Context) error {
 	wanted, err := s.runUninterrupted(ctx)
 	if _, isRefused := errors.AsType[*pgconn.PgError](err); isRefused && len(s.server.samples) > 0 {
 		s.server.samples = nil // they can violate a new foreign key
+		t.SecondRuns.LacksRows = true
 		wanted, err = s.runUninterrupted(ctx)
 	}
 	if err != nil {

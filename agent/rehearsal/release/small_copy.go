@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/orchestrator/host"
@@ -23,6 +22,7 @@ const (
 	// These limit what it has of each other table that the script names. A safer migration changes 1,000 rows at once.
 	sampleRows  = 2500
 	sampleBytes = 4 << 20
+	maxSamples  = 20 // a table can have thousands of partitions
 
 	// startDatabase is the template from which a small copy is reset.
 	startDatabase = "foreshadow_start"
@@ -39,10 +39,20 @@ type smallCopy struct {
 
 // largeRelation is a row of sql/large_relations.sql.
 type largeRelation struct {
-	Schema, Name, Owner string
-	IsView              bool
-	Columns             string   // those that can be written, as a quoted list
-	Paths               []string // of its files and those of its indexes
+	Schema, Name, Owner       string
+	IsView, ForcesRowSecurity bool
+	Columns                   string   // those that can be written, as a quoted list
+	Paths                     []string // of its files and those of its indexes
+}
+
+func (r largeRelation) qualifiedName() string { return quote.Qualified(r.Schema, r.Name) }
+
+// forceSQL returns the statement that lifts or restores the row-level security of the table's owner, if it has that.
+func (r largeRelation) forceSQL(keywords string) string {
+	if !r.ForcesRowSecurity {
+		return ""
+	}
+	return "ALTER TABLE " + r.qualifiedName() + " " + keywords + " ROW LEVEL SECURITY;"
 }
 
 type tableSample struct {
@@ -64,7 +74,8 @@ func beginSmallCopy(ctx context.Context, t *measurement) (_ *smallCopy, err erro
 	var omitted []string
 	for _, r := range c.emptied {
 		omitted = append(omitted, r.Paths...)
-		if !r.IsView && r.Columns != "" && named.HasAny(append(slices.Clone(t.Owners[r.Name]), r.Name)...) {
+		isNamed := named[r.Name] || named.HasAny(t.Owners[r.Name]...)
+		if isNamed && !r.IsView && len(c.samples) < maxSamples {
 			c.samples = append(c.samples, tableSample{r, readSample(ctx, t.candidate, r)})
 		}
 	}
@@ -84,8 +95,8 @@ func readSample(ctx context.Context, server *host.Lease, r largeRelation) []byte
 	defer conn.Close(context.WithoutCancel(ctx))
 
 	var rows limitedBuffer
-	sql := fmt.Sprintf("%s COPY (SELECT %s FROM ONLY %s LIMIT %d) TO STDOUT", scanSettingsSQL, r.Columns,
-		quote.Qualified(r.Schema, r.Name), sampleRows)
+	sql := fmt.Sprintf("%s COPY (SELECT %s FROM ONLY %s LIMIT %d) TO STDOUT", scanSettingsSQL+r.forceSQL("NO FORCE"), r.Columns,
+		r.qualifiedName(), sampleRows)
 	_, _ = conn.PgConn().CopyTo(ctx, &rows, sql) // it writes whole rows
 	return rows.Bytes()
 }
@@ -113,23 +124,27 @@ func (c *smallCopy) open(ctx context.Context, t *measurement) (err error) {
 		return err
 	}
 
-	// A lock of autovacuum would be taken for an interruption. Replica mode keeps the triggers of TRUNCATE from firing.
-	scripts := []string{"ALTER SYSTEM SET fsync = off", "ALTER SYSTEM SET autovacuum = off", "SELECT pg_reload_conf()",
-		"SET session_replication_role = replica; SET lock_timeout = 0"}
-	tables := slices.DeleteFunc(slices.Clone(c.emptied), func(r largeRelation) bool { return r.IsView })
-	if len(tables) > 0 {
-		only := func(r largeRelation) string { return "ONLY " + quote.Qualified(r.Schema, r.Name) }
-		scripts = append(scripts, "TRUNCATE "+quote.List(tables, only)+" CASCADE")
-	}
+	var tables, views []string
 	for _, r := range c.emptied {
-		if view := quote.Qualified(r.Schema, r.Name); r.IsView {
-			scripts = append(scripts, "REFRESH MATERIALIZED VIEW "+view+" WITH NO DATA")
+		if r.IsView {
+			views = append(views, r.qualifiedName())
+		} else {
+			tables = append(tables, r.qualifiedName())
 		}
 	}
-	if err := c.Exec(ctx, inside.Owner, c.Name, scripts...); err != nil {
+	empty := quote.Fill(sqlFile("empty_relations"), quote.Fields{"tables": namesArraySQL(tables), "views": namesArraySQL(views)})
+
+	// A lock of autovacuum would be taken for an interruption.
+	err = c.Exec(ctx, inside.Owner, c.Name, "ALTER SYSTEM SET fsync = off", "ALTER SYSTEM SET autovacuum = off", "SELECT pg_reload_conf()", empty)
+	if err != nil {
 		return fmt.Errorf("empty the large tables: %w", err)
 	}
 	return c.administer(ctx, "ALTER DATABASE "+quote.Ident(c.Name)+" RENAME TO "+startDatabase)
+}
+
+// namesArraySQL returns an array of texts that is safe inside a dollar-quoted string.
+func namesArraySQL(names []string) string {
+	return "ARRAY(SELECT json_array_elements_text(" + restore.JSON(append([]string{}, names...)) + "::json))"
 }
 
 func (c *smallCopy) release() {
@@ -178,9 +193,9 @@ func (c *smallCopy) loadSample(ctx context.Context, s tableSample) error {
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 
-	sql := fmt.Sprintf("%s COPY %s (%s) FROM STDIN", scanSettingsSQL, quote.Qualified(s.Schema, s.Name), s.Columns)
+	sql := fmt.Sprintf("%s COPY %s (%s) FROM STDIN", scanSettingsSQL+s.forceSQL("NO FORCE"), s.qualifiedName(), s.Columns)
 	if _, err := conn.PgConn().CopyFrom(ctx, bytes.NewReader(s.rows), sql); err != nil {
 		return err
 	}
-	return restore.Exec(ctx, conn.PgConn(), "COMMIT")
+	return restore.Exec(ctx, conn.PgConn(), s.forceSQL("FORCE")+"COMMIT")
 }

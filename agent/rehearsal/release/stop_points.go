@@ -37,9 +37,11 @@ func stopPoints(parts []risk.Part, resumes map[int]bool, setup string) (points [
 			if hasSetting { // the new session lacks it
 				points = append(points, stopPoint{next: i, resume: resume})
 			}
-		case hasChange && hasFurtherChange(parts, i, resumes):
+		case hasChange:
 			hasChange = false
-			points = append(points, stopPoint{next: i, resume: resume})
+			if hasFurtherChange(parts, i, resumes) {
+				points = append(points, stopPoint{next: i, resume: resume})
+			}
 		}
 
 		if !inBlock {
@@ -48,8 +50,9 @@ func stopPoints(parts []risk.Part, resumes map[int]bool, setup string) (points [
 		if control := lexer.TransactionControl(p.Text); control == lexer.Begins || control == lexer.Ends {
 			inBlock = control == lexer.Begins
 		}
-		hasChange = hasChange || kind >= rowChange
-		outlastsTransaction := kind == setting && !strings.HasPrefix(lexer.Outline(p.Text), "set local ")
+		hasChange = hasChange || kind >= reading // a query can call a function that writes
+		outlastsTransaction := kind == setting && !strings.HasPrefix(lexer.Outline(p.Text), "set local ") ||
+			kind == reading && strings.Contains(p.Text, "set_config")
 		hasSetting = hasSetting || outlastsTransaction && !strings.Contains(setup, p.Text)
 	}
 	return points
@@ -58,7 +61,7 @@ func stopPoints(parts []risk.Part, resumes map[int]bool, setup string) (points [
 // hasFurtherChange reports whether a change follows from a part on, before the tool records its progress.
 func hasFurtherChange(parts []risk.Part, from int, resumes map[int]bool) bool {
 	for i := from; i < len(parts) && !resumes[i]; i++ {
-		if kind, _ := classifyStatement(parts[i].Text); kind >= rowChange {
+		if kind, _ := classifyStatement(parts[i].Text); kind >= reading {
 			return true
 		}
 	}

@@ -40,20 +40,33 @@ type stopWatch struct {
 	err    error
 }
 
-// presentGuards holds the OIDs of the constraints, unique indexes, triggers and policies that were in force on some tables.
+// presentGuards holds the constraints, unique indexes, triggers and policies that were in force on some tables.
 type presentGuards struct {
 	tables facts.Names
 	oids   map[uint32]bool
+	names  map[guardName]bool // a migration can replace a guard more than once
+}
+
+type guardName struct {
+	table uint32
+	name  string
+}
+
+func (g presentGuards) has(o *inventory.Object) bool {
+	return g.oids[o.OID] || g.names[guardName{o.Relation.OID, o.Name}]
 }
 
 // beforeStatement must be called before a session of the migration sends a statement.
 func (w *stopWatch) beforeStatement(ctx context.Context, step int, sql string) {
-	if kind, _ := classifyStatement(sql); kind < rowChange || w.isOff {
+	kind, _ := classifyStatement(sql)
+	if kind < reading || w.isOff {
 		return
 	}
+
+	// A tool reads the schema and keeps its own tables even after a migration in one transaction.
 	names := difference.NamesIn(sql)
-	isBookkeeping := w.t.Kind == judge.Command && slices.ContainsFunc(slices.Collect(maps.Keys(names)), isToolTableName)
-	if isBookkeeping {
+	onlyReads := kind == reading && !names.HasAny("lock", "update", "share")
+	if w.t.Kind == judge.Command && (onlyReads || slices.ContainsFunc(slices.Collect(maps.Keys(names)), isToolTableName)) {
 		return
 	}
 
@@ -111,7 +124,7 @@ func (w *stopWatch) examine(ctx context.Context) error {
 	}
 
 	w.stops = append(w.stops, stop)
-	w.guards = append(w.guards, presentGuards{reached, w.locks.readGuards(ctx, reached)})
+	w.guards = append(w.guards, w.locks.readGuards(ctx, reached))
 	return nil
 }
 
@@ -129,7 +142,7 @@ func (w *stopWatch) finish(before, after *inventory.Inventory) []judge.Stop {
 		}
 
 		isPresent := func(g presentGuards) bool {
-			return !g.tables[old.Relation.Name] || g.oids[old.OID] || g.oids[final.OID] || g.hasIndexOf(final)
+			return !g.tables[old.Relation.Name] || g.has(old) || g.has(final) || g.hasIndexOf(final)
 		}
 		if i := slices.IndexFunc(w.guards, func(g presentGuards) bool { return !isPresent(g) }); i >= 0 {
 			w.stops[i].MissingGuards = append(w.stops[i].MissingGuards, old)
@@ -169,7 +182,7 @@ func (w *lockWatch) isBlocking(ctx context.Context) bool {
 	defer w.mu.Unlock()
 	for _, s := range w.sessions {
 		for name := range s.locks {
-			if name.mode >= risk.RowExclusive && name.onTable() && !isToolTableName(difference.LastName(name.relation)) {
+			if name.mode >= risk.RowShare && name.onTable() && !isToolTableName(difference.LastName(name.relation)) {
 				return true
 			}
 		}
@@ -190,12 +203,18 @@ func (w *lockWatch) tablesLockedSince(since time.Time) facts.Names {
 	return names
 }
 
-func (w *lockWatch) readGuards(ctx context.Context, tables facts.Names) map[uint32]bool {
+func (w *lockWatch) readGuards(ctx context.Context, tables facts.Names) presentGuards {
+	type guardRow struct {
+		OID, Table uint32
+		Name       string
+	}
+
 	w.querying.Lock()
 	defer w.querying.Unlock()
-	oids := map[uint32]bool{}
-	for _, row := range watchRows[struct{ OID uint32 }](ctx, w, sqlFile("guards"), slices.Collect(maps.Keys(tables))) {
-		oids[row.OID] = true
+	g := presentGuards{tables, map[uint32]bool{}, map[guardName]bool{}}
+	for _, row := range watchRows[guardRow](ctx, w, sqlFile("guards"), slices.Collect(maps.Keys(tables))) {
+		g.oids[row.OID] = true
+		g.names[guardName{row.Table, row.Name}] = true
 	}
-	return oids
+	return g
 }

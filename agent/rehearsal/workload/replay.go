@@ -7,8 +7,8 @@ import (
 )
 
 // Replay is a load whose parameters are chosen once, so that it makes the same calls before and after a change, on any
-// copy of the instance. The options passed to its methods must have the same statements. It is not safe for concurrent
-// use, and keeps no connection open.
+// copy of the instance. The options passed to its methods must have the same statements. It keeps no connection
+// open. It is not safe for concurrent use, except that Probe may be called once Run has begun its schedule.
 type Replay struct {
 	l        *load
 	calls    map[int][][][]byte // the parameter sets of each statement's probe

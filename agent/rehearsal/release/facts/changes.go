@@ -163,13 +163,19 @@ func (s Schema) Dependents(names Names) Names { return s.DependentsLookup()(name
 // DependentsLookup returns a function like Dependents that is faster for many calls.
 func (s Schema) DependentsLookup() func(Names) Names {
 	users := map[string][]string{}
-	schemas, others := Names{}, Names{}
+	schemas := Names{}
 	for _, o := range s.Before {
 		for used := range difference.NamesIn(o.Definition) {
 			users[used] = append(users[used], NameOf(o))
 		}
-		if o.Kind == "schema" {
-			schemas[NameOf(o)] = true
+		schemas[o.Name] = schemas[o.Name] || o.Kind == "schema"
+	}
+
+	// The privileges on a schema are an object of the same name.
+	qualifiers, others := Names{}, Names{}
+	for _, o := range s.Before {
+		if schemas[o.Name] {
+			qualifiers[NameOf(o)] = true
 		} else {
 			others[NameOf(o)] = true
 		}
@@ -177,7 +183,7 @@ func (s Schema) DependentsLookup() func(Names) Names {
 
 	return func(names Names) Names {
 		pending := slices.DeleteFunc(slices.Collect(maps.Keys(names)), func(name string) bool {
-			isChangedSchema := schemas[name] && names["schema"]
+			isChangedSchema := qualifiers[name] && names["schema"]
 			return !others[name] && !isChangedSchema
 		})
 

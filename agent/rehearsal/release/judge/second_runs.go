@@ -15,9 +15,10 @@ import (
 
 // SecondRuns says what happens if a deployment is interrupted, and its tool is run again.
 type SecondRuns struct {
-	Possible int // the number of stops after which a second run would repeat or lack something
-	Tried    []SecondRun
-	Obstacle error // has kept the test from trying the others
+	Possible  int  // the number of stops after which a second run would repeat or lack something
+	LacksRows bool // the large tables were empty in these runs
+	Tried     []SecondRun
+	Obstacle  error // has kept the test from trying the others
 }
 
 // SecondRun is the outcome of a run that follows one stop.
@@ -65,6 +66,9 @@ func (ch secondRunCheck) run() outcome {
 		return doesNotApply("no second run was tried that would repeat a committed statement")
 	case len(found) == 0:
 		found.remark("a second run reaches the same result after each possible interruption (%d)", ch.Possible)
+	}
+	if ch.LacksRows && len(ch.Tried) > 0 {
+		found.remark("the large tables were empty in the second runs, because the migration fails on a part of their rows")
 	}
 	return examined(found)
 }

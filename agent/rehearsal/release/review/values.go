@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"foreshadow/agent/postgres/inventory"
-	"foreshadow/sql/lexer"
 )
 
 // number returns an attribute that is an integer, or 0.
@@ -101,42 +100,9 @@ func isTuning(option string) bool {
 	return strings.HasSuffix(name, "_threshold") && value <= 10000
 }
 
-// cast matches what the server adds to an expression for the types of its operands.
-var cast = regexp.MustCompile(`::(?:character varying|text|bpchar|smallint|integer|bigint|numeric)(?:\[\])?`)
-
 // isEqualApartFromTypes reports whether two expressions differ only as a wider type of their columns makes them.
 func isEqualApartFromTypes(before, after string) bool {
-	return slices.Equal(termsOf(before), termsOf(after)) && (before == after || cast.MatchString(before+after))
-}
-
-// termsOf returns the tokens of an expression without casts and without the parentheses around a single term.
-func termsOf(expression string) (terms []string) {
-	for token := range lexer.Tokens(cast.ReplaceAllString(expression, "")) {
-		term := token.Value
-		if token.Kind == lexer.Literal {
-			term = "'" + term
-		}
-		terms = append(terms, term)
-
-		last := len(terms) - 1
-		switch {
-		case term == "]": // an array counts as a single term
-			first := lastIndex(terms, "[") - 1
-			terms = append(terms[:first], strings.Join(terms[first:], "\x00"))
-		case term == ")" && last >= 2 && terms[last-2] == "(":
-			terms = append(terms[:last-2], terms[last-1])
-		}
-	}
-	return terms
-}
-
-func lastIndex(terms []string, term string) int {
-	for i, candidate := range slices.Backward(terms) {
-		if candidate == term {
-			return i
-		}
-	}
-	return len(terms)
+	return slices.Equal(inventory.Terms(before), inventory.Terms(after)) && (before == after || strings.Contains(before+after, "::"))
 }
 
 // extendsList reports whether two conditions have the form column IN (...), and the second has all values of the first.
@@ -149,7 +115,7 @@ func extendsList(before, after string) bool {
 
 // listOf reads a condition of the form column IN (...), as the server prints it. For any other, column is empty.
 func listOf(condition string) (column string, values []string) {
-	terms := termsOf(condition)
+	terms := inventory.Terms(condition)
 	isList := len(terms) == 6 && terms[2] == "=" && terms[3] == "any"
 	if !isList {
 		return "", nil
@@ -187,6 +153,6 @@ func (r *reviewer) isFallibleGeneration(generation *inventory.Object) bool {
 			return false
 		}
 		isBounded := !slices.Contains(unboundedTypes, column.Attributes["atttypid"])
-		return isBounded || slices.Contains(termsOf(expression), "/") || r.hasFallibleCast(generation.Relation, expression)
+		return isBounded || slices.Contains(inventory.Terms(expression), "/") || r.hasFallibleCast(generation.Relation, expression)
 	})
 }
