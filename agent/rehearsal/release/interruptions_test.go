@@ -67,10 +67,11 @@ func TestHarmBetweenTransactionsFails(t *testing.T) {
 	}
 }
 
-func TestGuardThatIsReplacedInEachTransactionRemainsInForce(t *testing.T) {
+func TestGuardThatIsReplacedOrRenamedRemainsInForce(t *testing.T) {
 	t.Parallel()
 	const replace = "ALTER TABLE items DROP CONSTRAINT items_code_key, ADD CONSTRAINT items_code_key UNIQUE (code);"
-	p, err := Run(t.Context(), newRunnerWithoutLoad(t, guardedShopSQL), Request{Instance: "next", Script: replace + replace,
+	const rename = "BEGIN; ALTER TABLE items RENAME TO goods; CREATE VIEW items AS TABLE goods; COMMIT; ANALYZE goods"
+	p, err := Run(t.Context(), newRunnerWithoutLoad(t, guardedShopSQL), Request{Instance: "next", Script: replace + replace + rename,
 		Params: map[string]string{"transaction": "off", "second_runs": "off"}})
 	if err != nil {
 		t.Fatal(err)

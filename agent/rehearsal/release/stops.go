@@ -33,7 +33,8 @@ type stopWatch struct {
 
 	// These are set at the first stop.
 	dependents func(facts.Names) facts.Names
-	objects    map[int][]string // that each statement of the load uses
+	objects    map[int][]string    // that each statement of the load uses
+	tableOIDs  map[string][]uint32 // by their names before the migration
 
 	stops  []judge.Stop
 	guards []presentGuards // one for each stop
@@ -100,6 +101,12 @@ func (w *stopWatch) examine(ctx context.Context) error {
 	if w.dependents == nil {
 		w.dependents = t.Schema.DependentsLookup()
 		w.objects = t.ObjectsOfStatements()
+		w.tableOIDs = map[string][]uint32{}
+		for _, o := range t.Schema.Before {
+			if o.Kind == "table" {
+				w.tableOIDs[o.RelationName] = append(w.tableOIDs[o.RelationName], o.OID)
+			}
+		}
 	}
 	maps.Copy(w.sent, w.locks.tablesLockedSince(w.examinedAt))
 	w.examinedAt = time.Now()
@@ -124,7 +131,7 @@ func (w *stopWatch) examine(ctx context.Context) error {
 	}
 
 	w.stops = append(w.stops, stop)
-	w.guards = append(w.guards, w.locks.readGuards(ctx, reached))
+	w.guards = append(w.guards, w.readGuards(ctx, reached))
 	return nil
 }
 
@@ -203,16 +210,21 @@ func (w *lockWatch) tablesLockedSince(since time.Time) facts.Names {
 	return names
 }
 
-func (w *lockWatch) readGuards(ctx context.Context, tables facts.Names) presentGuards {
+// readGuards reads those of the tables that have some names now, or had them before the migration.
+func (w *stopWatch) readGuards(ctx context.Context, tables facts.Names) presentGuards {
 	type guardRow struct {
 		OID, Table uint32
 		Name       string
 	}
+	var oids []uint32
+	for name := range tables {
+		oids = append(oids, w.tableOIDs[name]...)
+	}
 
-	w.querying.Lock()
-	defer w.querying.Unlock()
+	w.locks.querying.Lock()
+	defer w.locks.querying.Unlock()
 	g := presentGuards{tables, map[uint32]bool{}, map[guardName]bool{}}
-	for _, row := range watchRows[guardRow](ctx, w, sqlFile("guards"), slices.Collect(maps.Keys(tables))) {
+	for _, row := range watchRows[guardRow](ctx, w.locks, sqlFile("guards"), slices.Collect(maps.Keys(tables)), oids) {
 		g.oids[row.OID] = true
 		g.names[guardName{row.Table, row.Name}] = true
 	}
