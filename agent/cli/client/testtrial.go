@@ -47,6 +47,7 @@ type TrialTest struct {
 	Isolate      bool              // the host must be able to isolate the restored database
 	TestsFiles   bool              // the test runs migration files, without a check of the application
 	TestsCommand bool              // the same for a tool's command
+	TestsTwice   bool              // the test of safer files may follow
 	AddRemark    func(text string) // adds to the report what its reader must know about the trial
 
 	RunDirectly func(driver.Tester)
@@ -126,6 +127,7 @@ func (c testCommand) runTrial(ctx context.Context, t terminal.Streams, trial Tri
 	progress.Err = out.progress
 	err = trial(ctx, progress, TrialTest{TrialFlags: c.TrialFlags, Instance: c.Instance, Isolate: c.Isolate,
 		TestsFiles:   c.Migration != "" && c.Check == "",
+		TestsTwice:   c.WriteSafer != "",
 		TestsCommand: c.hasProgram() && c.Check == "",
 		AddRemark:    func(text string) { test.Remarks = append(test.Remarks, text) },
 		RunDirectly:  func(tester driver.Tester) { printReport(test.RunOn(ctx, tester)) },

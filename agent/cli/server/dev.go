@@ -72,6 +72,7 @@ func Trial(version Version) client.Trial {
 		options.Clone = test.Clone
 		options.TestsFiles = test.TestsFiles
 		options.TestsCommand = test.TestsCommand
+		options.TestsTwice = test.TestsTwice
 		if test.Dump != "" {
 			options.Database = cmp.Or(test.Database, defaultDatabase)
 		}

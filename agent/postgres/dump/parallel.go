@@ -57,6 +57,7 @@ type worker struct {
 // failure is a statement that a worker could not run.
 type failure struct {
 	sql string
+	job func(*pgx.Conn) error
 	err error
 }
 
@@ -124,7 +125,7 @@ func (w *workers) run(ctx context.Context, taken *worker, sql string, job func(*
 	if err != nil {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.failures = append(w.failures, failure{sql, errors.Join(ctx.Err(), err)})
+		w.failures = append(w.failures, failure{sql, job, errors.Join(ctx.Err(), err)})
 	}
 }
 

@@ -68,3 +68,20 @@ func TestErrorInASmallTableEndsTheRestoreAndNamesThatTable(t *testing.T) {
 		})
 	}
 }
+
+func TestConstraintMayReadATableThatIsStillLoading(t *testing.T) {
+	t.Parallel()
+	const sql = `CREATE TABLE kinds (id int CHECK (pg_sleep(0.3)::text = ''));
+CREATE FUNCTION is_kind(int) RETURNS boolean LANGUAGE sql AS 'SELECT EXISTS (SELECT FROM public.kinds WHERE id = $1)';
+CREATE TABLE things (kind int CHECK (public.is_kind(kind)));
+COPY kinds (id) FROM stdin;
+1
+\.
+COPY things (kind) FROM stdin;
+1
+\.
+`
+	if err := restoreText(t, pgtest.Start(t), sql); err != nil {
+		t.Errorf("error = %v, want none", err)
+	}
+}

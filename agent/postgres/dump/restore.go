@@ -234,13 +234,11 @@ func (r *restorer) enqueue(ctx context.Context, sql string, tables []string) err
 	return nil
 }
 
-// awaitWorkers waits for their jobs. It repeats the failed statements, because the locks on partitions can cause deadlocks.
+// awaitWorkers waits for their jobs, and repeats the failed ones. The locks on partitions can cause deadlocks, and a constraint
+// can read a table that another worker was still loading.
 func (r *restorer) awaitWorkers(ctx context.Context) error {
 	for _, f := range r.workers.wait() {
-		if !copyStatement.MatchString(f.sql) {
-			f.err = restore.Exec(ctx, r.conn.PgConn(), f.sql)
-		}
-		if err := r.checkResult(f.sql, f.err); err != nil {
+		if err := r.checkResult(f.sql, f.job(r.conn)); err != nil {
 			return err
 		}
 	}

@@ -77,10 +77,11 @@ func (r *restorer) copyRows(ctx context.Context, sql string) error {
 	// The first chunk shows whether the statement is valid. That need not be known if the table has no other.
 	var first io.Reader = rows
 	if isDivisible {
-		first = bytes.NewReader(rows.nextChunk())
+		chunk := rows.nextChunk()
 		if errors.Is(rows.err, io.EOF) {
-			return r.startLoad(ctx, first, sql)
+			return r.startLoad(ctx, chunk, sql)
 		}
+		first = bytes.NewReader(chunk)
 	}
 	err = r.load(ctx, r.conn, first, sql)
 	if pg, ok := errors.AsType[*pgconn.PgError](err); ok && pg.Code == sqlerr.QueryCanceled { // the reader has failed
@@ -96,7 +97,7 @@ func (r *restorer) copyRows(ctx context.Context, sql string) error {
 	}
 
 	for rows.err == nil {
-		if err := r.startLoad(ctx, bytes.NewReader(rows.nextChunk()), sql); err != nil {
+		if err := r.startLoad(ctx, rows.nextChunk(), sql); err != nil {
 			return err
 		}
 	}
@@ -107,8 +108,8 @@ func (r *restorer) copyRows(ctx context.Context, sql string) error {
 }
 
 // startLoad gives a chunk to a worker. An error can be that of an earlier chunk.
-func (r *restorer) startLoad(ctx context.Context, chunk io.Reader, sql string) error {
-	r.workers.start(ctx, sql, func(conn *pgx.Conn) error { return r.load(ctx, conn, chunk, sql) })
+func (r *restorer) startLoad(ctx context.Context, chunk []byte, sql string) error {
+	r.workers.start(ctx, sql, func(conn *pgx.Conn) error { return r.load(ctx, conn, bytes.NewReader(chunk), sql) })
 	r.printRows()
 	if r.workers.haveFailed() {
 		return r.awaitWorkers(ctx)

@@ -19,6 +19,9 @@ import (
 // migration and its safer form. A longer series is faster with copies.
 const testsInPlace = 2
 
+// testMargin is the disk space that a test needs besides its copy, mostly for WAL.
+const testMargin = 512 << 20
+
 // InPlace says when a test gets the original itself instead of a copy.
 type InPlace struct {
 	IsAllowed   bool // if the disk has no room for a copy
@@ -77,7 +80,7 @@ func (c *Copies) renew(ctx context.Context) error {
 		return nil
 	}
 	if c.isInUse.Load() || c.inPlace.Restore == nil {
-		return errOnlyCopy
+		return errOnlyCopy.WithHint("Give a dump file instead of a pipe or a server, or choose a larger disk with TMPDIR.")
 	}
 
 	fmt.Fprintln(c.out, "restoring the database again for a further test")
@@ -192,6 +195,9 @@ func (c *Copies) requireRoom(ctx context.Context) error {
 		return err
 	}
 	size, err := c.original.Size(ctx, ".")
+	if c.inPlace.IsAllowed { // a copy that only just fits would leave no room for the test
+		size += size/10 + testMargin
+	}
 	if err != nil || size < disk.Free {
 		return err
 	}

@@ -24,7 +24,8 @@ func (d *directTrial) chooseInPlace(ctx context.Context, size int64) (inPlace di
 
 	disk, err := d.host.Disk(ctx)
 	isCopyCostly := !disk.Reflinks && size >= inPlaceSize || d.avoidsCopy
-	inPlace.IsPreferred = isCopyCostly && d.TestsFiles
+	mayGetOtherRows := d.Backup != "" && d.TestsTwice // its recovery can find more WAL in an archive
+	inPlace.IsPreferred = isCopyCostly && d.TestsFiles && !mayGetOtherRows
 	inPlace.Restore = d.createAgain
 	return inPlace, err
 }

@@ -45,6 +45,7 @@ type Options struct {
 
 	TestsFiles   bool // the test runs migration files, without a check of the application
 	TestsCommand bool // the same for a tool's command
+	TestsTwice   bool // a second test may follow, whose rows are compared with those of the first
 	avoidsCopy   bool // lets tests treat any database as a large one
 
 	Instance string   // name of the first instance
