@@ -11,8 +11,9 @@ var atlas = &tool{
 	marks:             func(f *file) bool { return f.base() == "atlas.sum" },
 	identify:          identifyAtlas,
 	compare:           byName,
+	hasTextKeys:       true,
 	parse:             parseAtlas,
-	write:             format{name: "%s_safer.sql", header: "-- atlas:txmode none\n", step: "\n%s\n"}.oneFile,
+	write:             writeAtlas,
 	resumesAtStep:     true,
 	recordsStatements: true,
 	howToRunAlone:     "begin the file with -- atlas:txmode none and an empty line",
@@ -51,4 +52,20 @@ func parseAtlas(r *reader, m *migration, text string) ([]unit, error) {
 
 	isBare := atlasNoTransaction.MatchString(text)
 	return []unit{{queries: []string{text}, byStatement: true, transaction: !isBare, forbidsTransaction: isBare}}, nil
+}
+
+// transactionBlock matches a step between BEGIN and COMMIT. Its groups are the rest of the step.
+var transactionBlock = regexp.MustCompile(`(?s)^((?:--[^\n]*\n\s*)*)BEGIN;\s*(.*)\bCOMMIT;((?:\s*--[^\n]*)*)\s*$`)
+
+// writeAtlas gives a transaction block a file with a transaction of Atlas. Otherwise, Atlas would record each of its statements,
+// and after a lost connection continue in the middle of a transaction that was rolled back.
+func writeAtlas(steps []step, next func() string) (files []File) {
+	for _, s := range steps {
+		text := "-- atlas:txmode none\n\n" + s.up
+		if transactionBlock.MatchString(s.up) {
+			text = transactionBlock.ReplaceAllString(s.up, "$1$2$3")
+		}
+		files = append(files, File{Name: next() + "_safer.sql", Text: strings.TrimSpace(text) + "\n"})
+	}
+	return files
 }

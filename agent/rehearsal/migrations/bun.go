@@ -1,6 +1,9 @@
 package migrations
 
-import "regexp"
+import (
+	"regexp"
+	"strings"
+)
 
 var bun = &tool{
 	name: "bun",
@@ -10,7 +13,8 @@ var bun = &tool{
 	},
 	layout:        recursive,
 	identify:      identifyGolangMigrate,
-	compare:       byVersion,
+	compare:       compareBun,
+	hasTextKeys:   true,
 	parse:         parseBun,
 	clearFailure:  "delete the failed migration from bun_migrations, unless the migrator has WithMarkAppliedOnSuccess",
 	downFile:      dotDownFile,
@@ -23,6 +27,11 @@ var (
 	bunTransactional = regexp.MustCompile(`\.tx\.(up|down)\.sql$`)
 	bunSplit         = regexp.MustCompile(`(?m)^--bun:split\r?$`)
 )
+
+// compareBun compares the numbers as text, so 10 precedes 9.
+func compareBun(a, b *migration) int {
+	return strings.Compare(leadingNumber.FindString(a.base()), leadingNumber.FindString(b.base()))
+}
 
 func parseBun(_ *reader, m *migration, text string) ([]unit, error) {
 	return []unit{{queries: bunSplit.Split(text, -1), transaction: bunTransactional.MatchString(m.path)}}, nil

@@ -29,6 +29,7 @@ var flyway = &tool{
 	acceptsCopyData:  true,
 	parse:            func(r *reader, m *migration, text string) ([]unit, error) { return r.parseFlyway(m.file, text) },
 	surround:         addFlywayCallbacks,
+	usesJDBC:         true,
 	afterCommit:      beginsAgain,
 	clearFailure:     "run flyway repair",
 	downFile:         flywayUndo,

@@ -23,6 +23,7 @@ var liquibase = &tool{
 	verify:        verifyLiquibase,
 	readsBOM:      true,
 	parse:         parseChangeset,
+	usesJDBC:      true,
 	afterCommit:   beginsAgain,
 	clearFailure:  "run liquibase release-locks if Liquibase could not release its lock",
 	howToUndo:     "add lines that begin with --rollback to the changeset",

@@ -32,16 +32,17 @@ var prisma = &tool{
 		r.ignoresChanges = true   // prisma migrate deploy only warns
 		return r.refusePrisma8()
 	},
-	history:       "_prisma_migrations",
-	hasTextKeys:   true,
-	verify:        verifyPrisma,
-	parse:         parsePrisma,
-	clearFailure:  "run prisma migrate resolve --rolled-back with the name of the failed migration",
-	downFile:      nestedDownFile,
-	howToUndo:     "write down.sql beside it with prisma migrate diff",
-	write:         format{name: "%s_safer/migration.sql", step: "%s\n", downName: "%s_safer/down.sql"}.fileForEachStep,
-	resumesAtStep: true,
-	howToRunAlone: "put it into a separate migration",
+	history:             "_prisma_migrations",
+	hasTextKeys:         true,
+	verify:              verifyPrisma,
+	parse:               parsePrisma,
+	clearFailure:        "run prisma migrate resolve --rolled-back with the name of the failed migration",
+	downFile:            nestedDownFile,
+	howToUndo:           "write down.sql beside it with prisma migrate diff",
+	write:               format{name: "%s_safer/migration.sql", step: "%s\n", downName: "%s_safer/down.sql"}.fileForEachStep,
+	recordsInSearchPath: true,
+	resumesAtStep:       true,
+	howToRunAlone:       "put it into a separate migration",
 }
 
 const hintPrisma8 = "Test the tool itself: foreshadow test --instance NAME -- npx prisma db migrate --no-advance-ref"

@@ -8,7 +8,6 @@ import (
 
 	"foreshadow/sql/lexer"
 	"foreshadow/sql/online"
-	"foreshadow/sql/quote"
 )
 
 // Replacement is a rewritten migration in files.
@@ -32,11 +31,7 @@ func (p *Plan) Replace(parts []string) Replacement {
 
 	var steps [][]string
 	for _, part := range parts {
-		own := splitSteps(withoutDirectives(part))
-		if p.tool.resumesAtStep {
-			own = withSecondBuilds(own)
-		}
-		steps = append(steps, own)
+		steps = append(steps, p.tool.stepsOf(withoutDirectives(part)))
 	}
 
 	usage := "The files take the place of the tested ones for " + p.tool.name + "; do not join them. They have new " +
@@ -52,6 +47,9 @@ func (p *Plan) Replace(parts []string) Replacement {
 	}
 	if p.tool.resumesAtStep && slices.ContainsFunc(slices.Concat(steps...), isSetting) {
 		usage += " Some have settings for the session, so after an interruption, run those again before you continue."
+	}
+	if p.tool.usesJDBC && slices.ContainsFunc(parts, online.IsSessionSetup) {
+		usage += " Connect directly, because a pooler would pass their settings on to other clients."
 	}
 	return Replacement{p.writeParts(steps, downs, lacksDown == nil || p.tool.needsDown), p.tool.name, usage}
 }
@@ -121,32 +119,4 @@ func withoutDirectives(script string) string {
 		}
 	}
 	return script
-}
-
-const checkIndexSQL = `BEGIN
-  IF EXISTS (SELECT FROM pg_index JOIN pg_class ON oid = indexrelid WHERE relname = {name} AND NOT indisvalid) THEN
-    RAISE 'the build of index % was interrupted', {name}
-      USING HINT = 'Run REINDEX INDEX CONCURRENTLY on it, and then continue with this migration.';
-  END IF;
-END`
-
-// withSecondBuilds is for a tool that continues at an interrupted index build, and so skips the preceding step, which drops an
-// invalid index. The build therefore also runs before that step.
-func withSecondBuilds(steps []string) (all []string) {
-	for _, step := range steps {
-		tokens := slices.DeleteFunc(lexer.Scan(step), func(t lexer.Token) bool { return t.Kind == lexer.Comment })
-		at := slices.IndexFunc(tokens, func(t lexer.Token) bool { return t.Is("concurrently") })
-		if at < 0 || len(all) == 0 || !tokens[0].Is("create") || !tokens[at+1].Is("if") {
-			all = append(all, step)
-			continue
-		}
-
-		name := tokens[at+len(strings.Fields("CONCURRENTLY IF NOT EXISTS"))].Value
-		if strings.Contains(all[len(all)-1], "DROP INDEX") {
-			all = slices.Insert(all, len(all)-1, step)
-			step = "-- This does nothing unless the first build was interrupted.\n" + step[tokens[0].From:]
-		}
-		all = append(all, step, "DO "+online.DollarQuote(quote.Fill(checkIndexSQL, quote.Fields{"name": quote.Literal(name)}))+";")
-	}
-	return all
 }

@@ -127,3 +127,48 @@ func TestAReplacementOfAnIrreversibleMigrationCannotBeUndone(t *testing.T) {
 		}
 	}
 }
+
+func TestAResumedIndexBuildNeedsNoEarlierSearchPath(t *testing.T) {
+	t.Parallel()
+	const part = `DO $$ BEGIN DROP INDEX IF EXISTS app.i; END $$;
+SET default_tablespace = fast;
+SET search_path = app;
+CREATE INDEX CONCURRENTLY IF NOT EXISTS i ON t (a);
+RESET search_path;
+`
+	const build = "CREATE INDEX CONCURRENTLY IF NOT EXISTS i ON app.t (a)"
+	want := []string{"SET default_tablespace = fast", build, "DO $$ BEGIN DROP INDEX IF EXISTS app.i; END $$", build}
+	got := essentialStatements(strings.Join(dbmate.stepsOf(part), "\n"))
+	if !slices.Equal(got[:len(got)-1], want) {
+		t.Errorf("statements = %q, want %q and a check of the index", got, want)
+	}
+}
+
+func TestJDBCIsNotTakenForAPooler(t *testing.T) {
+	t.Parallel()
+	const check = "SELECT current_setting('foreshadow_script.direct', true);"
+	for _, tool := range []*tool{flyway, liquibase, goose} {
+		got := tool.stepsOf(check)
+		if isWaived := got[0] != check; isWaived != (tool != goose) || len(got) != 1 {
+			t.Errorf("%s: steps = %q, want one, which turns the check off only for JDBC", tool.name, got)
+		}
+	}
+}
+
+func TestTheSearchPathDoesNotOutlastAStepThatTheToolRecords(t *testing.T) {
+	t.Parallel()
+	const part = `SET search_path = app;
+BEGIN;
+SET search_path TO app;
+ALTER TABLE t ADD a int;
+COMMIT;
+DO $$ BEGIN
+  SET search_path = app;
+  COMMIT;
+END $$;`
+	got := dbmate.stepsOf(part)
+	if len(got) != 2 || !strings.Contains(got[0], "SET LOCAL search_path TO app") ||
+		!strings.Contains(got[1], "END $$;\nPERFORM set_config('search_path', previous_path, false);") {
+		t.Errorf("steps = %q, want a transaction with a local setting, and a DO that restores the setting", got)
+	}
+}

@@ -17,18 +17,19 @@ var sqlx = &tool{
 	marks: func(f *file) bool {
 		return strings.HasPrefix(f.content, sqlxNoTransaction) && sqlxName.MatchString(f.base())
 	},
-	isAnonymous:   true,
-	identify:      identifySqlx,
-	compare:       byVersion,
-	open:          openSqlx,
-	history:       "_sqlx_migrations",
-	verify:        verifySqlx,
-	parse:         parseSqlx,
-	downFile:      dotDownFile,
-	howToUndo:     "end its name in .up.sql, and add a file of the same version whose name ends in .down.sql",
-	write:         writeSqlx,
-	resumesAtStep: true,
-	howToRunAlone: "put it into a separate file whose first line is " + sqlxNoTransaction,
+	isAnonymous:         true,
+	identify:            identifySqlx,
+	compare:             byVersion,
+	open:                openSqlx,
+	history:             "_sqlx_migrations",
+	verify:              verifySqlx,
+	parse:               parseSqlx,
+	downFile:            dotDownFile,
+	howToUndo:           "end its name in .up.sql, and add a file of the same version whose name ends in .down.sql",
+	write:               writeSqlx,
+	recordsInSearchPath: true,
+	resumesAtStep:       true,
+	howToRunAlone:       "put it into a separate file whose first line is " + sqlxNoTransaction,
 }
 
 var sqlxName = regexp.MustCompile(`^(\d+)_(.*?)(\.up)?\.sql$`)

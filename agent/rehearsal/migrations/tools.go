@@ -58,7 +58,7 @@ type tool struct {
 
 	history          string // the table, one of ledger.Formats; empty if it cannot be read
 	historySchema    string // empty if the table is in the first schema of the tool's search path
-	hasTextKeys      bool   // the table's keys are compared as text, so 01 differs from 1
+	hasTextKeys      bool   // versions are compared as text, so 01 differs from 1
 	outOfOrderOption string // without it, the tool refuses a pending migration that precedes an applied one
 	// verify compares a migration with its entry in the history table. It is nil if that has neither a description nor
 	// a checksum.
@@ -70,10 +70,12 @@ type tool struct {
 	parse           func(r *reader, m *migration, text string) ([]unit, error)
 	surround        func(r *reader, units []unit) ([]unit, error) // adds the tool's own units; may be nil
 	afterCommit     afterCommit
+	usesJDBC        bool // its driver can send application_name with SET, as a pooler does
 	usesPool        bool // outside its own transaction, the tool discards a connection that has one open
 
-	recordsStatements bool   // outside a transaction, the history table records each statement
-	clearFailure      string // see Plan.ClearFailure
+	recordsStatements   bool   // outside a transaction, the history table records each statement
+	recordsInSearchPath bool   // after each step, the tool looks for its history table in the current search path
+	clearFailure        string // see Plan.ClearFailure
 
 	// A tool has down sections or down files. If both are nil, it has no down migrations, or it is Liquibase.
 	downSection *regexp.Regexp // matches the comment that begins one

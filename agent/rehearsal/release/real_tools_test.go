@@ -50,10 +50,9 @@ var realTools = []realTool{
 	{"drizzle@0", `echo "{\"dialect\": \"postgresql\", \"out\": \"db\", \"dbCredentials\": {\"url\": \"$URL\"}}" >drizzle.config.json
 		drizzle-kit migrate`, (*generator).drizzle},
 	{"drizzle@1", drizzleOneCommand, (*generator).drizzleOne},
-	{"golang-migrate", "migrate -path db -database $URL up", (*generator).golangMigrate},
+	{"golang-migrate", golangMigrateCommand + "up", (*generator).golangMigrate},
 	{"goose", "goose -allow-missing -dir db postgres $URL up", (*generator).goose},
-	{"liquibase", "liquibase update --url=jdbc:postgresql://$ADDRESS --username=postgres --changelog-file=db/changelog.xml",
-		(*generator).liquibase},
+	{"liquibase", "liquibase update" + liquibaseOptions, (*generator).liquibase},
 	{"node-pg-migrate", "DATABASE_URL=$URL node-pg-migrate up --no-check-order --migrations-dir db", (*generator).nodePgMigrate},
 	{"sql-migrate", `echo "development: {dialect: postgres, datasource: '$URL', dir: db}" >dbconfig.yml; sql-migrate up`,
 		(*generator).sqlMigrate},
@@ -139,14 +138,27 @@ func (d deployment) writeFiles(files map[string]string) {
 
 // runTool runs the real tool.
 func (d deployment) runTool() (o observation, output string) {
+	output, err := d.run(d.tool.command)
+	return d.observe(err != nil), output
+}
+
+func (d deployment) mustRun(command string) {
+	d.t.Helper()
+	if output, err := d.run(command); err != nil {
+		d.t.Fatalf("%s: %v\n%s", command, err, output)
+	}
+}
+
+// run runs a shell command in the project's directory.
+func (d deployment) run(command string) (output string, err error) {
 	d.writeProjectFiles()
 	address := fmt.Sprintf("127.0.0.1:%d/%s", d.port, d.database)
-	cmd := exec.CommandContext(d.t.Context(), "bash", "-c", d.tool.command)
+	cmd := exec.CommandContext(d.t.Context(), "bash", "-c", command)
 	cmd.Dir = d.dir
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + d.dir, "ADDRESS=" + address, "JAVA_OPTS=-XX:TieredStopAtLevel=1",
 		"NODE_PATH=" + os.Getenv("NODE_PATH"), "URL=postgres://postgres@" + address + "?sslmode=disable"}
 	out, err := cmd.CombinedOutput()
-	return d.observe(err != nil), string(out)
+	return string(out), err
 }
 
 // runScript runs a plan as the agent does.
