@@ -67,7 +67,10 @@ func (t *measurement) migrate(ctx context.Context, idle float64) error {
 	locks.names.watch(t.Schema.Before, t.replay, len(t.Projection.Statements))
 	stopLocks := locks.start(ctx)
 
-	stops := &stopWatch{t: t, locks: locks, isOff: t.isRollback}
+	var stops *stopWatch
+	if !t.isRollback {
+		stops = &stopWatch{t: t, locks: locks}
+	}
 	script := &migration{locks: locks, stops: stops, retries: t.options.retries, pause: time.Second, callsLog: t.lacksEventTriggers}
 	if t.Kind == judge.Command {
 		err = t.runCommand(ctx, locks, stops)
@@ -86,8 +89,10 @@ func (t *measurement) migrate(ctx context.Context, idle float64) error {
 	t.catalogBefore = before
 	t.catalogAfter = after
 	t.Entries = t.reviewCatalogs(before, after)
-	t.Stops = stops.finish(before, after)
-	t.attempt(ctx, judge.StopsInput, func(context.Context, *measurement) error { return stops.err })
+	if stops != nil {
+		t.Stops = stops.finish(before, after)
+		t.attempt(ctx, judge.StopsInput, func(context.Context, *measurement) error { return stops.err })
+	}
 	if err := t.stopEventTriggers(ctx, owner); err != nil {
 		return err
 	}

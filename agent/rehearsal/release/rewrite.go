@@ -33,7 +33,7 @@ func rewriteMigration(ctx context.Context, t *measurement) (rewrite risk.Rewrite
 	}
 	if t.Kind == judge.Command {
 		if t.recording != nil {
-			return risk.Rewrite{Remaining: []string{"a clone no longer has the catalog from before the command; use --migration"}}, nil
+			return risk.Rewrite{Remaining: []string{"the only copy no longer has the catalog from before the command; use --migration"}}, nil
 		}
 		var obstacle string
 		if migration.SQL, obstacle = scriptOfCommand(&t.Record); obstacle != "" {

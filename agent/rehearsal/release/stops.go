@@ -19,11 +19,11 @@ import (
 const slowCall = 100 * time.Millisecond
 
 // stopWatch examines the candidate between the transactions of a migration, where an interrupted deployment would leave
-// the application. It does so when the next change is about to run, so a migration in one transaction costs nothing.
+// the application. It does so when the next change is about to run, so a migration in one transaction costs nothing. The
+// sessions of a rollback have a nil watch.
 type stopWatch struct {
 	t     *measurement
 	locks *lockWatch
-	isOff bool
 
 	mu          sync.Mutex
 	sent        facts.Names // in the changes since the last stop
@@ -60,7 +60,7 @@ func (g presentGuards) has(o *inventory.Object) bool {
 // beforeStatement must be called before a session of the migration sends a statement.
 func (w *stopWatch) beforeStatement(ctx context.Context, step int, sql string) {
 	kind, _ := classifyStatement(sql)
-	if kind < reading || w.isOff {
+	if w == nil || kind < reading {
 		return
 	}
 
@@ -90,6 +90,9 @@ func isToolTableName(name string) bool { return ledger.IsToolTable(name) }
 
 // afterTransaction must be called when a session of the migration has ended a transaction.
 func (w *stopWatch) afterTransaction() {
+	if w == nil {
+		return
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.isCommitted = w.sent != nil

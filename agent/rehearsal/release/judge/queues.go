@@ -3,10 +3,13 @@ package judge
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/rehearsal/activity"
 	"foreshadow/agent/rehearsal/dismiss"
+	"foreshadow/agent/rehearsal/release/facts"
 	"foreshadow/agent/rehearsal/report"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/forecast"
@@ -254,7 +257,10 @@ func (ch queueCheck) needsLockTimeout() bool {
 
 	return slices.ContainsFunc(holds, func(h LockHold) bool {
 		givesUp := func(r LockRequest) bool {
-			return r.OID == h.OID && (r.givesUpWithin(ch.MaxBlock) || ch.mayHaveTimeout(r))
+			// Only the requests for tables are known. A statement that locks an index locks its table first.
+			isForTable := strings.HasPrefix(h.Relation, "index ") &&
+				ch.Owners.Of(facts.Unqualified(r.Table)).HasAny(ch.Owners[difference.LastName(h.Relation)]...)
+			return (r.OID == h.OID || isForTable) && (r.givesUpWithin(ch.MaxBlock) || ch.mayHaveTimeout(r))
 		}
 		blocksCalls := h.Mode.BlocksWrites() && ch.blocking.blockedBy(h) != ""
 		return blocksCalls && !slices.ContainsFunc(ch.Contention.Requests, givesUp)

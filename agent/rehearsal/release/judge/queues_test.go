@@ -6,6 +6,7 @@ import (
 
 	"foreshadow/agent/rehearsal/activity"
 	"foreshadow/agent/rehearsal/dismiss"
+	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/forecast/risk"
 )
 
@@ -23,6 +24,12 @@ func TestTrialJudgesTheLockQueueByItsSamples(t *testing.T) {
 		r.Steps = []Step{newStep("SET LOCAL lock_timeout = 500"), newStep(alterSQL)}
 		r.Contention.Requests[0].Step = 1
 	}
+	dropsIndex := func(r *Record) {
+		const indexOID = 99
+		r.Owners = Owners{"orders_pkey": {"orders"}}
+		r.Before[0].Locks = append(r.Before[0].Locks, workload.RelationLock{OID: indexOID, Mode: "RowExclusiveLock"})
+		r.Holds = append(r.Holds, LockHold{OID: indexOID, Relation: "index public.orders_pkey", Mode: risk.AccessExclusive, Held: ms})
+	}
 	id := dismiss.ID("no long transactions hold the tables")
 
 	checkVerdicts(t, Script, []verdictCase{
@@ -38,6 +45,7 @@ func TestTrialJudgesTheLockQueueByItsSamples(t *testing.T) {
 		{"timeout without effect", all(readers(0), afterSetLocal), unknown, "is not in effect"},
 		{"timeout with effect", all(readers(0), afterSetLocal, lastRequestTimesOut(time.Second)), pass, ""},
 		{"no samples, but a timeout", all(withoutSamples, lastRequestTimesOut(time.Second)), pass, ""},
+		{"a timeout also covers an index", all(withoutSamples, dropsIndex, lastRequestTimesOut(time.Second)), pass, ""},
 		{"no samples, and a long timeout", all(withoutSamples, lastRequestTimesOut(time.Hour)), unknown, "of at most max_block"},
 		{"no samples, but an answer", all(withoutSamples, func(r *Record) { r.Dismissed = []string{id} }), pass, ""},
 		{"TRUNCATE", truncate, unknown, "no samples"},
