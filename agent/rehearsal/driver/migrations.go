@@ -110,7 +110,7 @@ func testEachReading(plan *migrations.Plan, test func(*migrations.Plan) (*report
 }
 
 func (t Test) testPlan(ctx context.Context, m Migrations, plan *migrations.Plan) (*report.Report, error) {
-	if plan.IsEmpty {
+	if plan.EmptyFile != "" {
 		return nil, errNothingToRun(plan)
 	}
 	if plan.AllApplied && t.QueriesFile == "" {
@@ -133,7 +133,7 @@ func (t Test) testPlan(ctx context.Context, m Migrations, plan *migrations.Plan)
 }
 
 func errNothingToRun(plan *migrations.Plan) error {
-	return sqlerr.New(sqlerr.InvalidParameterValue, "a migration is pending, but %s would run no statement of it", plan.Tool).
+	return sqlerr.New(sqlerr.InvalidParameterValue, "%s is pending, but %s would run no statement of it", plan.EmptyFile, plan.Tool).
 		WithHint("Check the comments that mark its sections. If it is meant to do nothing, give it the statement SELECT 1.")
 }
 

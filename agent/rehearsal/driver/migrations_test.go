@@ -167,3 +167,12 @@ func TestOptionalHistoryToleratesOnlyARefusalOfAccess(t *testing.T) {
 		}
 	}
 }
+
+func TestPendingMigrationWithoutAStatementIsAnError(t *testing.T) {
+	t.Parallel()
+	plan := readPlan(t, Migrations{Tool: "goose"}, map[string]string{"1_a.sql": "-- +goose Up\n-- +goose Down\nDROP TABLE a;"})
+	r, err := Test{}.testPlan(t.Context(), Migrations{}, plan)
+	if err == nil || !strings.Contains(err.Error(), "1_a.sql is pending, but goose would run no statement of it") {
+		t.Errorf("got %+v, %v, want an error that names the file", r, err)
+	}
+}

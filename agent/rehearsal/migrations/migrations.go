@@ -76,10 +76,10 @@ type Plan struct {
 	Alternatives []*Plan
 	Reading      string
 
-	// AllApplied is set if the directory has migrations, but no statement is pending. IsEmpty is also set if a migration
-	// is pending that has no statement.
+	// AllApplied is set if the directory has migrations, but no statement is pending. EmptyFile then names a pending
+	// migration that has no statement, if there is one.
 	AllApplied bool
-	IsEmpty    bool
+	EmptyFile  string
 	// HasTransactions is set if Script states its transactions. Otherwise, it is one file that belongs to no tool.
 	HasTransactions bool
 

@@ -132,6 +132,9 @@ func describe(plan *Plan, withRemarks bool) string {
 	if strings.Contains(plan.Script, "allow-loss") {
 		lines = append(lines, "allows a loss")
 	}
+	if plan.EmptyFile != "" {
+		lines = append(lines, plan.EmptyFile+" has no statement")
+	}
 	for _, s := range plan.Skipped {
 		lines = append(lines, s.File+": "+s.Reason)
 	}
@@ -177,8 +180,9 @@ func describeRollback(plan *Plan) string {
 }
 
 func describeSafer(plan *Plan, script string) string {
-	files, text := plan.Safer(script)
-	for _, f := range files {
+	replacement := plan.Replace([]string{script})
+	text := replacement.Usage
+	for _, f := range replacement.Files {
 		text += "\n== " + f.Name + "\n" + strings.TrimSpace(strings.ReplaceAll(f.Text, "\n\n", "\n"))
 	}
 	return text

@@ -15,24 +15,6 @@ type File struct {
 	Text string `json:"text"`
 }
 
-// Safer rewrites a script whose statements must commit separately as migrations of the plan's tool. The advice says how
-// to use them. If the script can be used as it is, or the tool cannot run it, there are no files.
-func (p *Plan) Safer(script string) (files []File, advice string) {
-	steps := splitSteps(script)
-	switch {
-	case p.tool == plain || len(steps) == 0:
-		return nil, ""
-	case p.tool.write == nil:
-		return nil, "Use these statements instead, and commit after each one. " + p.tool.name +
-			" cannot do that by itself, so " + p.tool.howToRunAlone + ", or use psql:"
-	}
-
-	_, err := p.downSteps() // the migration keeps its down migration, which undoes these files too
-	files = p.writeParts([][]string{steps}, nil, err == nil || p.tool.needsDown)
-	return files, "Remove the statement that the verdict names, and add the following for " + p.tool.name + ". Do not " +
-		"join files, and put statements that need the result after them. Other statements may need the same change:"
-}
-
 // splitSteps splits a script into the parts that must be sent separately: a statement, a transaction block, or a series
 // of SET statements. Comments stay with the statement that follows.
 func splitSteps(script string) (steps []string) {

@@ -60,12 +60,11 @@ func (r *reader) writeScript() error {
 	if r.isRollback {
 		isEmpty = len(w.starts) == 0
 	} else if isEmpty {
-		r.assume("%s is meant to be empty; %s would run no statement of it", units[len(units)-1].source.relative, r.tool.name)
+		r.plan.EmptyFile = units[len(units)-1].source.relative
 	}
 	if isEmpty {
 		r.plan.Script = ""
 		r.plan.AllApplied = true
-		r.plan.IsEmpty = true
 	}
 	return nil
 }

@@ -9,7 +9,6 @@ import (
 	"foreshadow/agent/orchestrator/difference"
 	"foreshadow/agent/rehearsal/activity"
 	"foreshadow/agent/rehearsal/dismiss"
-	"foreshadow/agent/rehearsal/release/facts"
 	"foreshadow/agent/rehearsal/report"
 	"foreshadow/agent/rehearsal/workload"
 	"foreshadow/forecast"
@@ -259,7 +258,7 @@ func (ch queueCheck) needsLockTimeout() bool {
 		givesUp := func(r LockRequest) bool {
 			// Only the requests for tables are known. A statement that locks an index locks its table first.
 			isForTable := strings.HasPrefix(h.Relation, "index ") &&
-				ch.Owners.Of(facts.Unqualified(r.Table)).HasAny(ch.Owners[difference.LastName(h.Relation)]...)
+				ch.Owners.Of(difference.LastName(r.Table)).HasAny(ch.Owners[difference.LastName(h.Relation)]...)
 			return (r.OID == h.OID || isForTable) && (r.givesUpWithin(ch.MaxBlock) || ch.mayHaveTimeout(r))
 		}
 		blocksCalls := h.Mode.BlocksWrites() && ch.blocking.blockedBy(h) != ""
