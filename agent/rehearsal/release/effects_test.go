@@ -191,12 +191,13 @@ func TestStatementWithoutARoleShowsNothingAboutAPolicy(t *testing.T) {
 	}
 }
 
-func TestReportGivesTheRepairForAnInterruptedBuild(t *testing.T) {
+func TestReportGivesTheRepairForAnInterruptedBuildWithoutASecondRun(t *testing.T) {
 	t.Parallel()
 	const build = "CREATE INDEX CONCURRENTLY IF NOT EXISTS by_total ON orders (total)"
 	r := newRunnerWithoutLoad(t)
 	for script, wantsRepair := range map[string]bool{build: true, "DROP INDEX CONCURRENTLY IF EXISTS by_total;" + build: false} {
-		result, err := Run(t.Context(), r, Request{Instance: "next", Script: script, Params: map[string]string{"max_block": "1h"}})
+		result, err := Run(t.Context(), r, Request{Instance: "next", Script: script,
+			Params: map[string]string{"max_block": "1h", "second_runs": "off"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -221,7 +222,8 @@ func TestApplicationTableWithTheNameOfOneOfPrisma8IsJudged(t *testing.T) {
 		"DELETE FROM prisma.contract":                       report.Fail,
 		"ALTER TABLE config SET (autovacuum_enabled = off)": report.Unknown,
 	} {
-		result, err := Run(t.Context(), r, Request{Instance: "next", Script: script, Params: map[string]string{"max_block": "1h"}})
+		result, err := Run(t.Context(), r, Request{Instance: "next", Script: script,
+			Params: map[string]string{"max_block": "1h", "second_runs": "off"}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -414,11 +414,11 @@ func (t *measurement) applyMigration(ctx context.Context) (err error) {
 			return fmt.Errorf("record the state before the migration: %w", err)
 		}
 	}
-	return t.migrateAndDescribe(ctx)
+	return t.migrateAndDescribe(ctx, t.hasLoad())
 }
 
-func (t *measurement) migrateAndDescribe(ctx context.Context) (err error) {
-	if t.hasLoad() {
+func (t *measurement) migrateAndDescribe(ctx context.Context, isUnderLoad bool) (err error) {
+	if isUnderLoad {
 		err = t.migrateUnderLoad(ctx)
 	} else {
 		err = t.migrate(ctx, 0)

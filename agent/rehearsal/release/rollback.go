@@ -130,7 +130,7 @@ func (t *measurement) measureDown(ctx context.Context) (_ *measurement, err erro
 	down.MigrationFacts = judge.MigrationFacts{Kind: judge.Command, Parsed: &risk.Script{}, TesterRole: t.TesterRole,
 		MigrationRole: t.MigrationRole, IsRoleGiven: t.IsRoleGiven}
 	down.Scales = nil
-	down.Runs = map[string]*workload.Report{judge.BaselineRun: t.Runs[judge.BaselineRun]}
+	down.Runs = map[string]*workload.Report{judge.BaselineRun: t.Runs[judge.BaselineRun], judge.MigrationRun: {}}
 	if down.Script = t.options.rollback; down.Script != "" {
 		down.Kind = judge.Script
 		down.Parsed, _ = risk.Parse(down.Script) // refuseRollback has checked it
@@ -145,7 +145,12 @@ func (t *measurement) measureDown(ctx context.Context) (_ *measurement, err erro
 	if down.Schema.Before, err = readObjects(ctx, t); err != nil {
 		return nil, err
 	}
-	if err := down.migrateAndDescribe(ctx); err != nil || down.stopped {
+
+	// The load cannot start if the migration has broken one of its statements. Locks are judged without it too.
+	isBroken := slices.ContainsFunc(slices.Collect(maps.Values(t.Compared)), func(c *judge.Comparison) bool {
+		return c.After != nil && c.After.Rejected != nil
+	})
+	if err := down.migrateAndDescribe(ctx, t.hasLoad() && !isBroken); err != nil || down.stopped {
 		return down, err
 	}
 

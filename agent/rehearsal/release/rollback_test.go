@@ -40,6 +40,8 @@ func TestRollbackMustRestoreTheSchemaAndTheRows(t *testing.T) {
 		"a write of the new version":          {relax, restore, "1/s: UPDATE orders SET state = NULL WHERE id = $1", true, "contains null values"},
 		"values are not converted back": {"UPDATE orders SET state = 'open'", "UPDATE orders SET state = 'new' WHERE id > 10000", "", true,
 			"does not restore the values of public.orders.state"},
+		"a dropped table comes back empty": {"DROP TABLE orders",
+			"CREATE TABLE orders (id bigint PRIMARY KEY, state text NOT NULL, total int NOT NULL)", "", true, "public.orders lacks 20000 rows"},
 		"later writes are lost": {"CREATE TABLE saved AS TABLE orders", "TRUNCATE orders; INSERT INTO orders TABLE saved; DROP TABLE saved",
 			"", true, "as many as were written after the migration"},
 	} {

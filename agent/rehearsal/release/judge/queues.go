@@ -255,10 +255,14 @@ func (ch queueCheck) needsLockTimeout() bool {
 	}
 
 	return slices.ContainsFunc(holds, func(h LockHold) bool {
+		isOnIndex := strings.HasPrefix(h.Relation, "index ")
+		if isOnIndex && ch.Steps[h.Step].Facts.Names["concurrently"] { // no statement uses the index by then
+			return false
+		}
+
 		givesUp := func(r LockRequest) bool {
 			// Only the requests for tables are known. A statement that locks an index locks its table first.
-			isForTable := strings.HasPrefix(h.Relation, "index ") &&
-				ch.Owners.Of(difference.LastName(r.Table)).HasAny(ch.Owners[difference.LastName(h.Relation)]...)
+			isForTable := isOnIndex && ch.Owners.Of(difference.LastName(r.Table)).HasAny(ch.Owners[difference.LastName(h.Relation)]...)
 			return (r.OID == h.OID || isForTable) && (r.givesUpWithin(ch.MaxBlock) || ch.mayHaveTimeout(r))
 		}
 		blocksCalls := h.Mode.BlocksWrites() && ch.blocking.blockedBy(h) != ""

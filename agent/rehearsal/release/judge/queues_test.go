@@ -45,6 +45,8 @@ func TestTrialJudgesTheLockQueueByItsSamples(t *testing.T) {
 		{"timeout without effect", all(readers(0), afterSetLocal), unknown, "is not in effect"},
 		{"timeout with effect", all(readers(0), afterSetLocal, lastRequestTimesOut(time.Second)), pass, ""},
 		{"no samples, but a timeout", all(withoutSamples, lastRequestTimesOut(time.Second)), pass, ""},
+		{"an index is dropped concurrently", all(withoutSamples, func(r *Record) { r.Contention.Requests = nil }, dropsIndex,
+			onlyStep("DROP INDEX CONCURRENTLY orders_pkey")), pass, ""},
 		{"a timeout also covers an index", all(withoutSamples, dropsIndex, lastRequestTimesOut(time.Second)), pass, ""},
 		{"no samples, and a long timeout", all(withoutSamples, lastRequestTimesOut(time.Hour)), unknown, "of at most max_block"},
 		{"no samples, but an answer", all(withoutSamples, func(r *Record) { r.Dismissed = []string{id} }), pass, ""},

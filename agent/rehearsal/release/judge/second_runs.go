@@ -110,8 +110,10 @@ func (r SecondRun) describeRepair() string {
 		"repeatable or a migration of its own"
 
 	repairs := strings.Join(r.Repairs, " and ")
+	isOther := func(name string) bool { return !strings.HasPrefix(name, "index ") }
+	concernsOnlyIndex := r.Failed == r.Next || r.Err == nil && !slices.ContainsFunc(r.Differences, isOther)
 	switch {
-	case r.leavesIndex() && (r.Err == nil || r.Failed == r.Next):
+	case r.leavesIndex() && concernsOnlyIndex:
 		return "before the second run, run " + repairs
 	case repairs != "":
 		return "run " + repairs + ", and then " + byHand
