@@ -112,6 +112,9 @@ func commitWrites(ctx context.Context, t *measurement) (calls int64, _ error) {
 	o.RollBack = false
 
 	run, err := workload.Run(ctx, o)
+	if sqlerr.Code(err) == sqlerr.ObjectNotInState { // the migration has broken all of these statements
+		return 0, nil
+	}
 	if err != nil {
 		return 0, fmt.Errorf("write before the rollback: %w", err)
 	}
