@@ -77,3 +77,15 @@ func TestGivenRoleMustBeOneToWhichTheTesterCanSwitch(t *testing.T) {
 		}
 	}
 }
+
+func TestSuperuserOfProductionMaySuspendTriggers(t *testing.T) {
+	t.Parallel()
+	runner := newRunnerWithoutLoad(t, `CREATE ROLE admin LOGIN BYPASSRLS IN ROLE pg_monitor, pg_read_all_data, pg_write_all_data;
+		ALTER TABLE orders OWNER TO admin; ALTER TABLE customers OWNER TO admin`)
+	const script = `DO $$ BEGIN
+		IF current_setting('server_version_num')::int >= 150000 THEN SET LOCAL session_replication_role = replica; END IF; END $$`
+	p, err := Run(t.Context(), runner, Request{Instance: "next", Script: script})
+	if err != nil || p.Verdict != report.Pass {
+		t.Errorf("got %+v, %v, want a pass", p, err)
+	}
+}

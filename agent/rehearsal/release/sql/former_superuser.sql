@@ -17,6 +17,9 @@ BEGIN
      WHERE nspname !~ '^(pg_|information_schema$)' AND NOT has_schema_privilege(migrator, oid, 'CREATE')
     UNION ALL
     SELECT format('GRANT ALL ON DATABASE %I TO %s', current_database(), migrator)
+    UNION ALL
+    SELECT format('GRANT SET ON PARAMETER session_replication_role TO %s', migrator) -- a backfill suspends triggers with it
+     WHERE current_setting('server_version_num')::int >= 150000
   LOOP
     EXECUTE command;
   END LOOP;
