@@ -414,11 +414,11 @@ func (t *measurement) applyMigration(ctx context.Context) (err error) {
 			return fmt.Errorf("record the state before the migration: %w", err)
 		}
 	}
-	return t.migrateAndDescribe(ctx, t.hasLoad())
+	return t.migrateAndDescribe(ctx)
 }
 
-func (t *measurement) migrateAndDescribe(ctx context.Context, isUnderLoad bool) (err error) {
-	if isUnderLoad {
+func (t *measurement) migrateAndDescribe(ctx context.Context) (err error) {
+	if t.hasLoad() {
 		err = t.migrateUnderLoad(ctx)
 	} else {
 		err = t.migrate(ctx, 0)
@@ -472,6 +472,9 @@ func (t *measurement) migrateUnderLoad(ctx context.Context) error {
 	l := load.StartBackground(running, o, t.replay.Run)
 	select {
 	case <-l.Done:
+		if t.isRollback { // the migration has removed a name or a type that the load uses; locks are judged without it too
+			return t.migrate(ctx, 0)
+		}
 		return l.Err
 	case <-l.Begun:
 	}

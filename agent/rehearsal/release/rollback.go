@@ -148,12 +148,7 @@ func (t *measurement) measureDown(ctx context.Context) (_ *measurement, err erro
 	if down.Schema.Before, err = readObjects(ctx, t); err != nil {
 		return nil, err
 	}
-
-	// The load cannot start if the migration has broken one of its statements. Locks are judged without it too.
-	isBroken := slices.ContainsFunc(slices.Collect(maps.Values(t.Compared)), func(c *judge.Comparison) bool {
-		return c.After != nil && c.After.Rejected != nil
-	})
-	if err := down.migrateAndDescribe(ctx, t.hasLoad() && !isBroken); err != nil || down.stopped {
+	if err := down.migrateAndDescribe(ctx); err != nil || down.stopped {
 		return down, err
 	}
 
