@@ -100,6 +100,19 @@ func (t *measurement) migrate(ctx context.Context, idle float64) error {
 		t.Measured[judge.ContentionInput] = errMissedLocks
 	}
 
+	t.recordLocks(locks)
+	t.Needs = disk.needs(t.Steps, t.runner.ReplayRate())
+	t.timed = script.timed(t.Steps, t.runner.Now().UTC())
+	if !t.stopped {
+		t.attempt(ctx, judge.PrivilegesInput, func(ctx context.Context, t *measurement) error {
+			return t.recordLostPrivileges(ctx, owner, privileges)
+		})
+	}
+	return nil
+}
+
+// recordLocks adds the observations of a stopped watch to the record.
+func (t *measurement) recordLocks(locks *lockWatch) {
 	locks.fill(t.Steps, t.rate())
 	locks.ddl.deductOverhead(t.Steps)
 	t.ddl = locks.ddl.commands
@@ -110,14 +123,6 @@ func (t *measurement) migrate(ctx context.Context, idle float64) error {
 	t.events = locks.events(t.migratedAt)
 	t.FillsLockTable = locks.isFull
 	t.Gaps = locks.names.gaps
-	t.Needs = disk.needs(t.Steps, t.runner.ReplayRate())
-	t.timed = script.timed(t.Steps, t.runner.Now().UTC())
-	if !t.stopped {
-		t.attempt(ctx, judge.PrivilegesInput, func(ctx context.Context, t *measurement) error {
-			return t.recordLostPrivileges(ctx, owner, privileges)
-		})
-	}
-	return nil
 }
 
 // runScript runs the script with m and adds its steps to the record.
