@@ -145,7 +145,9 @@ func TestMailIsWellFormedAndResistsHeaderInjection(t *testing.T) {
 	t.Parallel()
 	dir, m := t.TempDir(), sample()
 	program := filepath.Join(dir, "sendmail")
+	syscall.ForkLock.RLock() // a process that another test starts meanwhile would keep the program open for writing
 	_ = os.WriteFile(program, []byte("#!/bin/sh\necho \"$*\" > "+dir+"/options\ncat > "+dir+"/mail\n"), 0o755)
+	syscall.ForkLock.RUnlock()
 	made, err := newMail(Options{Mail: "Jürgen Dba <dba@example.org>, ops@example.org"})
 	if err != nil {
 		t.Fatal(err)

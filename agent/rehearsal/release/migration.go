@@ -24,8 +24,7 @@ import (
 )
 
 // migrate runs the script or the client's command on the candidate, and records its steps and locks.
-// idle is the WAL rate of the
-// load alone, in bytes per second.
+// idle is the WAL rate of the load alone, in bytes per second.
 func (t *measurement) migrate(ctx context.Context, idle float64) error {
 	t.step("migration", 0, int64(len(t.Parsed.Parts())), "statements")
 	owner, err := t.candidate.Connect(ctx, t.candidate.Name)
@@ -57,14 +56,7 @@ func (t *measurement) migrate(ctx context.Context, idle float64) error {
 	if err != nil {
 		return fmt.Errorf("measure disk space: %w", err)
 	}
-	locks := newLockWatch(owner, t.sessions(), idle, func(pid uint32) host.CPUTimes {
-		times, _ := t.candidate.CPUTimes(ctx, pid) // without them, a lock is judged by the clock alone
-		return times
-	})
-	if t.candidate.IsClone() {
-		locks.fileSizesSQL = sqlFile("clone_file_sizes")
-	}
-	locks.names.watch(t.Schema.Before, t.replay, len(t.Projection.Statements))
+	locks := t.prepareLockWatch(ctx, owner, idle)
 	stopLocks := locks.start(ctx)
 
 	var stops *stopWatch
@@ -109,6 +101,18 @@ func (t *measurement) migrate(ctx context.Context, idle float64) error {
 		})
 	}
 	return nil
+}
+
+func (t *measurement) prepareLockWatch(ctx context.Context, owner *pgx.Conn, idle float64) *lockWatch {
+	locks := newLockWatch(owner, t.sessions(), idle, func(pid uint32) host.CPUTimes {
+		times, _ := t.candidate.CPUTimes(ctx, pid) // without them, a lock is judged by the clock alone
+		return times
+	})
+	if t.candidate.IsClone() {
+		locks.fileSizesSQL = sqlFile("clone_file_sizes")
+	}
+	locks.names.watch(t.Schema.Before, t.replay, len(t.Projection.Statements))
+	return locks
 }
 
 // recordLocks adds the observations of a stopped watch to the record.
