@@ -79,7 +79,8 @@ var sourceCases = []struct{ setup, statement, migration, want string }{
 	{"", "UPDATE @ SET owner = 5 WHERE id = 3", "ALTER TABLE @ ADD CHECK (owner < 1000)", "unknown new-demand"},
 	{"CREATE FUNCTION @_f() RETURNS bigint LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT count(is_open) FROM @); END'",
 		"SELECT state FROM @ WHERE id = 3", "ALTER TABLE @ RENAME is_open TO is_active", ""},
-	{"", "SELECT state FROM @ WHERE id = 3", "ALTER TABLE @ ENABLE ROW LEVEL SECURITY; CREATE POLICY every ON @ USING (true)", ""},
+	{"", "SELECT state FROM @ WHERE id = 3", "ALTER TABLE @ ENABLE ROW LEVEL SECURITY; CREATE POLICY every ON @ USING (true)",
+		"fail interruption"}, // the table has no visible row between these statements
 	{"ALTER TABLE @ ADD a int DEFAULT 1", "SELECT state FROM @ WHERE id = 3", "ALTER TABLE @ ADD b float8 DEFAULT random()", ""},
 	{"CREATE INDEX @_i ON @ (owner)", "SELECT id FROM @ WHERE id = 3", "DROP INDEX CONCURRENTLY @_i", ""},
 	{"CREATE FUNCTION @_f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.owner = NEW.state::int; RETURN NEW; END'",
@@ -145,7 +146,8 @@ func TestDumpBackupAndCloneGiveTheSameFindings(t *testing.T) {
 	test := func(source string) []sourceFinding {
 		t.Helper()
 		text := c.expect(t, c.command(t, "test", source, "--load-from=load.json", "--migration=migration.sql", "--format=json",
-			"--with=duration=10 ms", "--with=max_block=1 min", "--with=transaction=off", "--with=factor=0.01"), 1)
+			"--with=duration=10 ms", "--with=max_block=1 min", "--with=transaction=off", "--with=factor=0.01",
+			"--with=second_runs=off"), 1) // a clone has no copy for them
 		var report struct{ Findings []sourceFinding }
 		if err := json.Unmarshal([]byte(text), &report); err != nil {
 			t.Fatalf("%v in: %s", err, text)
