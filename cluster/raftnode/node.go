@@ -330,6 +330,7 @@ func (n *Node) shutdown(handover bool) error {
 			cancel()
 		}
 		errs = append(errs, n.raft.Shutdown().Error())
+		n.trans.stopHeartbeats()
 	} else if n.trans != nil {
 		errs = append(errs, n.trans.Close())
 	}

@@ -32,6 +32,28 @@ type transport struct {
 	progress  map[string]Progress
 	urgent    map[string]time.Time // until when messages to a follower are not delayed
 	expedited notifier             // signaled when urgent changes
+
+	heartbeats sync.RWMutex // is shared while a heartbeat is handled
+	isStopped  bool
+}
+
+// SetHeartbeatHandler lets stopHeartbeats wait for the handler. It runs in the transport's goroutines, for which Raft's
+// shutdown does not wait, and it panics if it cannot store a new term.
+func (t *transport) SetHeartbeatHandler(handle func(raft.RPC)) {
+	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
+		t.heartbeats.RLock()
+		defer t.heartbeats.RUnlock()
+		if !t.isStopped {
+			handle(rpc)
+		}
+	})
+}
+
+// stopHeartbeats must precede the closing of the log.
+func (t *transport) stopHeartbeats() {
+	t.heartbeats.Lock()
+	defer t.heartbeats.Unlock()
+	t.isStopped = true
 }
 
 // AppendEntries implements raft.Transport.
