@@ -12,6 +12,7 @@ import (
 	"foreshadow/agent/orchestrator/host/inside"
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/postgres/environment"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/rehearsal"
 	"foreshadow/agent/rehearsal/release/judge"
@@ -210,7 +211,8 @@ func TestUpgradeReportsStepsAndObstacles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	i.Run("next", quote.Fill(string(disarm), quote.Fields{"extensions": quote.Literal(quote.Array(inside.UnconfinedExtensions))}))
+	i.Run("next", quote.Fill(string(disarm), quote.Fields{"extensions": quote.Literal(quote.Array(inside.UnconfinedExtensions)),
+		"marker": quote.Literal(environment.DisabledFunction)}))
 	// The host's release is newer than both the primary's and the target's.
 	i.Run("next", `UPDATE pg_attribute SET attoptions = attoptions || '{pg_of_next_year=1}'
 		WHERE attrelid = 'public.orders'::regclass AND attnum > 0`)
