@@ -8,7 +8,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-//suite:newest
 func TestRollbackMustRestoreTheSchemaAndTheRows(t *testing.T) {
 	t.Parallel()
 	runner := newRunnerWithoutLoad(t, `SET ROLE foreshadow_approver;
