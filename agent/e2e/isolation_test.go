@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -33,7 +34,10 @@ func checkSnapshots(t *testing.T, d *dev) {
 		awaitCapture()
 		want := map[string]string{}
 		for _, sql := range queries {
-			want[sql] = shown(t, other, sql)
+			eventually(t, "the history of the new tables is captured", func() bool {
+				want[sql] = shown(t, other, sql)
+				return !strings.HasPrefix(want[sql], "72000")
+			})
 		}
 
 		exec(conn, begin)
