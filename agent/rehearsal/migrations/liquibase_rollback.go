@@ -5,13 +5,13 @@ import (
 	"regexp"
 )
 
-// These match a rollback that has no SQL of its own.
+// These match a rollback that contains no SQL.
 var (
 	emptyRollback      = regexp.MustCompile(`(?i)^\s*(not required|empty)`)
 	referencedRollback = regexp.MustCompile(`(?i)changesetId:`)
 )
 
-// addRollback adds a line to the changeset's rollback, which is split by attributes of its own.
+// addRollback adds a line to the changeset's rollback, which has separate attributes for splitting.
 func (c *changeset) addRollback(line int, sql string) {
 	if c.rollback == nil {
 		c.rollback = &changeset{line: line, attributes: map[string]string{

@@ -260,7 +260,7 @@ func (s saferDeployment) deployWithInterruptions(t *testing.T, index int) {
 	stops, invalidIndexes := 0, 0
 	for output, err := d.run(d.tool.command); err != nil; output, err = d.run(d.tool.command) {
 		if len(d.server.Query(t, d.database, passSQL)) == 0 {
-			t.Fatalf("after %d stops, the tool fails by itself:\n%s", stops, output)
+			t.Fatalf("after %d stops, the tool fails without an interruption:\n%s", stops, output)
 		}
 		stops++
 		invalidIndexes += len(d.server.Query(t, d.database, "SELECT 1 FROM pg_index WHERE NOT indisvalid"))

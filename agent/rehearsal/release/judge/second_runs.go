@@ -107,7 +107,7 @@ func (r SecondRun) describeProblem() string {
 
 func (r SecondRun) describeRepair() string {
 	const byHand = "run the remaining statements by hand and record the migration as applied, or now make each statement " +
-		"repeatable or a migration of its own"
+		"repeatable or a separate migration"
 
 	repairs := strings.Join(r.Repairs, " and ")
 	isOther := func(name string) bool { return !strings.HasPrefix(name, "index ") }
