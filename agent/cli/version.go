@@ -10,7 +10,7 @@ import (
 
 // version is the one source of the version number. scripts/dist reads it for the packages and the image, and make golden
 // copies it into the chart and the manual.
-var version = "0.5.0"
+var version = "0.6.0"
 
 type versionCommand struct{}
 

@@ -40,7 +40,7 @@ spec:
                       value: $(POD_NAME)
                     - name: FORESHADOW_SOURCE_SLOT
                       value: shop_foreshadow_$(POD_INDEX)
-                  image: foreshadow:0.5.0
+                  image: foreshadow:0.6.0
                   imagePullPolicy: IfNotPresent
                   livenessProbe:
                     failureThreshold: 6
@@ -349,7 +349,7 @@ spec:
             - "240"
             - sh
             - -c
-          image: foreshadow:0.5.0
+          image: foreshadow:0.6.0
           imagePullPolicy: IfNotPresent
           name: connect
           resources:

@@ -98,7 +98,7 @@ spec:
                   command:
                     - sh
                     - -ec
-                  image: foreshadow:0.5.0
+                  image: foreshadow:0.6.0
                   imagePullPolicy: IfNotPresent
                   name: logins
                   resources:
@@ -140,7 +140,7 @@ spec:
                       value: $(POD_NAME)
                     - name: FORESHADOW_SOURCE_SLOT
                       value: shop_foreshadow_$(POD_INDEX)
-                  image: foreshadow:0.5.0
+                  image: foreshadow:0.6.0
                   imagePullPolicy: IfNotPresent
                   name: foreshadow
                   ports:
@@ -415,7 +415,7 @@ spec:
             - "240"
             - sh
             - -c
-          image: foreshadow:0.5.0
+          image: foreshadow:0.6.0
           imagePullPolicy: IfNotPresent
           name: connect
           resources:

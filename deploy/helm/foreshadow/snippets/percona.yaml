@@ -17,7 +17,7 @@ spec:
       dataVolumeClaimSpec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 10Gi}}}
       sidecars:
         - name: foreshadow
-          image: foreshadow:0.5.0 # replace with the image that you pushed
+          image: foreshadow:0.6.0 # replace with the image that you pushed
           args: [supervise] # add no probes: PostgreSQL leaves its Service while this container is down
           env:
             - {name: FORESHADOW_SOURCE_DSN, value: host=127.0.0.1 user=foreshadow dbname=shop sslmode=require}

@@ -21,7 +21,7 @@ spec:
     persistentVolume: {size: 10Gi}
     customContainers: # StackGres puts c- before the names of volumes
       - name: foreshadow
-        image: foreshadow:0.5.0 # replace with the image that you pushed
+        image: foreshadow:0.6.0 # replace with the image that you pushed
         args: [supervise] # add no probes: PostgreSQL leaves its Service while this container is down
         env:
           - {name: FORESHADOW_SOURCE_DSN, value: host=127.0.0.1 user=foreshadow dbname=shop sslmode=require}

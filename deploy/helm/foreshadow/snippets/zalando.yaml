@@ -18,7 +18,7 @@ spec:
   initContainers:
     - name: foreshadow
       restartPolicy: Always # a native sidecar: it starts before PostgreSQL and receives its final WAL
-      image: foreshadow:0.5.0 # replace with the image that you pushed
+      image: foreshadow:0.6.0 # replace with the image that you pushed
       args: [supervise] # add no probes: PostgreSQL leaves its Service while this container is down
       env:
         - {name: FORESHADOW_SOURCE_DSN, value: host=127.0.0.1 user=foreshadow dbname=shop sslmode=require}
