@@ -42,10 +42,10 @@ func (s *Script) places() []place {
 	whole, timeout, outer := inside, 0.0, 0.0 // outer is the value that SET LOCAL overrides
 	for i, st := range s.statements {
 		if set := st.node.GetVariableSetStmt(); !set.GetIsLocal() {
-			timeout = lockTimeout(set, timeout)
-			outer = lockTimeout(set, outer)
+			timeout = LockTimeoutAfter(set, timeout)
+			outer = LockTimeoutAfter(set, outer)
 		} else if inside {
-			timeout = lockTimeout(set, timeout)
+			timeout = LockTimeoutAfter(set, timeout)
 		}
 
 		if t := st.node.GetTransactionStmt(); t != nil {
@@ -67,8 +67,8 @@ func (s *Script) places() []place {
 	return out
 }
 
-// lockTimeout returns lock_timeout in seconds after a statement, given its previous value.
-func lockTimeout(set *pg.VariableSetStmt, was float64) float64 {
+// LockTimeoutAfter returns lock_timeout in seconds after a statement, given its previous value.
+func LockTimeoutAfter(set *pg.VariableSetStmt, was float64) float64 {
 	if set == nil || set.Name != "lock_timeout" && set.Kind != pg.VariableSetKind_VAR_RESET_ALL {
 		return was
 	}

@@ -3,6 +3,7 @@ package release
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -61,7 +62,9 @@ func readContention(ctx context.Context, t *measurement) (c judge.Contention, er
 // lockRequests returns the requests for locks that block writes, on tables that existed before the migration.
 func lockRequests(t *measurement) (requests []judge.LockRequest) {
 	isLogged := map[uint32]bool{}
+	hasDDL := map[int]bool{} // by step
 	for _, c := range t.ddl {
+		hasDDL[c.step] = true
 		for _, lock := range c.Locks {
 			if lock.Original != "" && risk.ParseLock(lock.Mode).BlocksWrites() {
 				isLogged[lock.OID] = true
@@ -73,20 +76,43 @@ func lockRequests(t *measurement) (requests []judge.LockRequest) {
 	slices.SortStableFunc(requests, func(a, b judge.LockRequest) int { return cmp.Compare(a.At, b.At) })
 
 	for _, h := range t.Holds {
-		if !h.Mode.BlocksWrites() || isLogged[h.OID] {
+		isKnown := isLogged[h.OID] && hasDDL[h.Step] ||
+			slices.ContainsFunc(requests, func(r judge.LockRequest) bool { return r.OID == h.OID && r.Step == h.Step })
+		if !h.Mode.BlocksWrites() || isKnown {
 			continue
 		}
-		isLogged[h.OID] = true
 		if i := slices.IndexFunc(t.Schema.Before, func(o catalog.Object) bool { return o.Kind == "table" && o.OID == h.OID }); i >= 0 {
-			requests = append(requests, judge.LockRequest{OID: h.OID, Table: t.Schema.Before[i].Table})
+			requests = append(requests, judge.LockRequest{Step: h.Step, Transaction: fmt.Sprint("from step ", h.FirstStep), OID: h.OID,
+				Table: t.Schema.Before[i].Table, Timeout: timeoutOf(t, h)})
 		}
 	}
 	return requests
 }
 
+// timeoutOf returns the timeout under which a command without event triggers has taken a lock. Only the migration's session could
+// read it, so it is derived from the earlier steps. If none of them sets it, the first DDL command shows that of the connection.
+func timeoutOf(t *measurement, h judge.LockHold) time.Duration {
+	for i, s := range slices.Backward(t.Steps[:h.Step]) {
+		if set := s.Facts.LockTimeout; set != nil && (!set.IsLocal || i >= h.FirstStep) {
+			return seconds(set.Seconds)
+		}
+	}
+	if len(t.ddl) == 0 || slices.ContainsFunc(t.Steps[:t.ddl[0].step+1], maySetTimeout) {
+		return 0
+	}
+	return seconds(t.ddl[0].Timeout)
+}
+
+func maySetTimeout(s judge.Step) bool { return s.Facts.LockTimeout != nil || s.Facts.IsOpaque }
+
 // backdate moves a request to the step that has taken the lock. LOCK and TRUNCATE fire no event trigger, so only the next
 // DDL command reports their locks.
 func backdate(t *measurement, r judge.LockRequest) judge.LockRequest {
+	isSameLock := func(h judge.LockHold) bool { return h.OID == r.OID && h.Mode == risk.ParseLock(r.Mode) }
+	if slices.ContainsFunc(t.Holds, func(h judge.LockHold) bool { return isSameLock(h) && h.Step == r.Step }) {
+		return r
+	}
+
 	previous := -1 // the last step with DDL before the request
 	for _, c := range t.ddl {
 		if c.step < r.Step {
@@ -95,9 +121,8 @@ func backdate(t *measurement, r judge.LockRequest) judge.LockRequest {
 	}
 
 	for _, h := range t.Holds {
-		isSameLock := h.OID == r.OID && h.Mode == risk.ParseLock(r.Mode)
 		isSinceLastDDL := previous < h.Step && h.Step < r.Step
-		if !isSameLock || !isSinceLastDDL {
+		if !isSameLock(h) || !isSinceLastDDL {
 			continue
 		}
 		var between float64
@@ -105,6 +130,9 @@ func backdate(t *measurement, r judge.LockRequest) judge.LockRequest {
 			between += s.Duration
 		}
 		if report.Milliseconds(h.Held) >= between { // otherwise it belongs to an earlier transaction
+			if slices.ContainsFunc(t.Steps[h.Step:r.Step], maySetTimeout) {
+				r.Timeout = timeoutOf(t, h)
+			}
 			r.Step = h.Step
 			r.At -= between / 1000
 			break

@@ -1,11 +1,18 @@
 package release
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/rehearsal/release/facts"
 	"foreshadow/agent/rehearsal/release/judge"
 	"foreshadow/agent/rehearsal/report"
 	"foreshadow/forecast/risk"
@@ -39,6 +46,70 @@ func TestLockRequestsHaveTheEffectiveTimeout(t *testing.T) {
 		}
 		if fmt.Sprint(got) != c.want {
 			t.Errorf("%s: got %v, want %s", c.sql, got, c.want)
+		}
+	}
+}
+
+func TestLocksWithoutEventTriggersHaveTheTimeoutOfTheirOwnStep(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t)
+	server.Exec(t, "postgres", "CREATE TABLE a (id int)")
+	installDDLLog(t, server, true)
+	table := catalog.Object{Kind: "table", Table: "public.a"}
+	if err := server.Conn(t, "postgres").QueryRow(t.Context(), "SELECT 'a'::regclass::oid").Scan(&table.OID); err != nil {
+		t.Fatal(err)
+	}
+
+	const alter = "ALTER TABLE a ALTER id DROP DEFAULT;"
+	for _, c := range []struct{ outside, sql, want string }{
+		{"0", "TRUNCATE a", "[0s]"},
+		{"0", "SET lock_timeout = '9s'; TRUNCATE a", "[9s]"},
+		{"0", "SET lock_timeout = 0; TRUNCATE a", "[0s]"},
+		{"0", "TRUNCATE a; SET lock_timeout = '9s'", "[0s]"},
+		{"0", "SET lock_timeout = '9s'; RESET ALL; TRUNCATE a", "[0s]"},
+		{"0", "BEGIN; SET LOCAL lock_timeout = 9000; LOCK a; COMMIT; TRUNCATE a", "[9s 0s]"},
+		{"0", "SET lock_timeout = '1min'; SET LOCAL lock_timeout = 9000; TRUNCATE a", "[1m0s]"},
+		{"0", "SELECT set_config('lock_timeout', '9s', false); TRUNCATE a", "[9s]"},
+		{"0", "SELECT set_config('lock_timeout', '9s', true); TRUNCATE a", "[0s]"},
+		{"0", "TRUNCATE a; SET lock_timeout = '9s';" + alter, "[0s 9s]"},
+		{"0", "SET lock_timeout = '9s'; TRUNCATE a; RESET lock_timeout;" + alter, "[9s 0s]"},
+		{"0", "BEGIN; LOCK a; SET lock_timeout = '9s';" + alter + "COMMIT", "[0s]"},
+		{"8s", alter + "TRUNCATE a", "[8s 8s]"},
+	} {
+		script, err := risk.Parse(c.sql)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m := &migration{parts: script.Parts(), locks: newLockWatch(server.Conn(t, "postgres"), 1, 0, noCPUTimes)}
+		config := server.Conn(t, "postgres").Config()
+		config.RuntimeParams["lock_timeout"] = c.outside
+		config.OnNotice = func(conn *pgconn.PgConn, notice *pgconn.Notice) { m.locks.recordDDL(conn.PID(), notice) }
+		if m.conn, err = pgx.ConnectConfig(t.Context(), config); err != nil {
+			t.Fatal(err)
+		}
+		stop := m.locks.start(t.Context())
+		refused, err := m.run(t.Context())
+		stop()
+		if err = errors.Join(err, m.conn.Close(t.Context())); refused != nil || err != nil {
+			t.Fatalf("%s: %v, %v", c.sql, refused, err)
+		}
+
+		measured := &measurement{}
+		measured.Schema.Before = []catalog.Object{table}
+		measured.Steps = m.steps
+		measured.Holds = m.locks.finishedHolds()
+		measured.ddl = m.locks.ddl.commands
+		for i, s := range m.steps {
+			measured.Steps[i].Facts = facts.Parse(s.Text, nil)
+		}
+		requests := lockRequests(measured)
+		slices.SortStableFunc(requests, func(a, b judge.LockRequest) int { return a.Step - b.Step })
+		var got []time.Duration
+		for _, r := range requests {
+			got = append(got, r.Timeout)
+		}
+		if fmt.Sprint(got) != c.want {
+			t.Errorf("%s: got the timeouts %v, want %s", c.sql, got, c.want)
 		}
 	}
 }

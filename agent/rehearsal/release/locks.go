@@ -73,17 +73,18 @@ type blockedCall struct {
 
 // watchedSession is a session of the migration.
 type watchedSession struct {
-	step    int
-	repeats bool                    // the step runs again, without a poll before and after it
-	active  bool                    // in a transaction
-	polled  bool                    // the transaction has a step that is not a repetition
-	ended   time.Time               // of the last transaction, by the agent's clock
-	locks   map[lockName]*lockTimes // currently held or awaited
-	writers map[string]*lockTimes   // the transaction's strongest lock on each relation that it can have rewritten
-	changes int                     // the UPDATE and DELETE statements that the step's current call has completed
-	rows    map[string]int64        // updated or deleted by the transaction, by unqualified table name
-	longest []holdKey               // the holds that the transaction has set
-	cpu     host.CPUTimes           // at the last poll
+	step      int
+	firstStep int                     // of the transaction
+	repeats   bool                    // the step runs again, without a poll before and after it
+	active    bool                    // in a transaction
+	polled    bool                    // the transaction has a step that is not a repetition
+	ended     time.Time               // of the last transaction, by the agent's clock
+	locks     map[lockName]*lockTimes // currently held or awaited
+	writers   map[string]*lockTimes   // the transaction's strongest lock on each relation that it can have rewritten
+	changes   int                     // the UPDATE and DELETE statements that the step's current call has completed
+	rows      map[string]int64        // updated or deleted by the transaction, by unqualified table name
+	longest   []holdKey               // the holds that the transaction has set
+	cpu       host.CPUTimes           // at the last poll
 
 	creations  int  // the transaction's steps that have only created a table, or changed one that the migration has created
 	isCreating bool // the current step is one of them
@@ -180,6 +181,9 @@ func (w *lockWatch) setStep(pid uint32, step int, repeats bool) {
 		s = &watchedSession{locks: map[lockName]*lockTimes{}, writers: map[string]*lockTimes{},
 			rows: map[string]int64{}, rewriters: map[uint32]int{}, cpu: w.readCPU(pid)}
 		w.sessions[pid] = s
+	}
+	if !s.active {
+		s.firstStep = step
 	}
 	s.step = step
 	s.repeats = repeats
@@ -323,8 +327,8 @@ func (w *lockWatch) recordRelease(s *watchedSession, l *lockTimes) {
 
 	key := holdKey{l.step, l.lockName}
 	if l.mode >= risk.RowExclusive && l.held() > w.holds[key].Held {
-		w.holds[key] = judge.LockHold{Step: l.step, LastStep: l.lastStep, OID: l.oid, Relation: l.relation, Mode: l.mode, Held: l.held(),
-			Released: w.asked.Add(l.until.Sub(w.at)), Used: s.cpu.Since(l.cpu)}
+		w.holds[key] = judge.LockHold{Step: l.step, FirstStep: s.firstStep, LastStep: l.lastStep, OID: l.oid, Relation: l.relation,
+			Mode: l.mode, Held: l.held(), Released: w.asked.Add(l.until.Sub(w.at)), Used: s.cpu.Since(l.cpu)}
 		s.longest = append(s.longest, key)
 	}
 

@@ -25,10 +25,11 @@ type Step struct {
 
 	IsOpaque        bool // it runs code whose statements are unknown
 	Loops, HasLimit bool
-	SetsLockTimeout bool
 	SetsRole        bool
 	AffectsAll      bool // it changes something that any statement can depend on, such as a role's settings
 	IsUnconfined    bool // it may influence statements that use none of the relations that it names or locks
+
+	LockTimeout *TimeoutSetting // its last change of lock_timeout, if any
 
 	Scans           bool         // its DDL has read the rows of a table
 	Constraints     []Constraint // that it has added or validated on tables that existed before the migration
@@ -38,6 +39,12 @@ type Step struct {
 	DroppedIndexes  Names
 	Referenced      Names             // the tables to which its new foreign keys refer
 	NewTables       map[string]string // the tables that it has created or renamed, with their old names or ""
+}
+
+// TimeoutSetting is a change of lock_timeout.
+type TimeoutSetting struct {
+	Seconds float64 // 0 if it turns the timeout off, resets it, or computes it
+	IsLocal bool    // it ends with its transaction
 }
 
 // Statement is one SQL statement of a step.

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"foreshadow/agent/orchestrator/difference"
+	"foreshadow/forecast/risk"
 	"foreshadow/sql/lexer"
 	"foreshadow/sql/pgquery"
 )
@@ -72,8 +73,7 @@ func (p *parser) addStatement(sql string) {
 	case *pg.AlterTableStmt:
 		p.addConversions(n)
 	case *pg.VariableSetStmt:
-		p.SetsLockTimeout = p.SetsLockTimeout || n.Name == "lock_timeout"
-		p.SetsRole = p.SetsRole || n.Name == "role"
+		p.addSetting(n)
 	case *pg.AlterDatabaseSetStmt, *pg.AlterRoleSetStmt, *pg.CreateCastStmt:
 		p.AffectsAll = true
 	}
@@ -128,8 +128,16 @@ func (p *parser) addCall(sql string, call *pg.FuncCall) {
 	if name == "setval" {
 		p.IsUnconfined = true
 	}
-	if name == "set_config" && len(call.Args) > 0 && call.Args[0].GetAConst().GetSval().GetSval() == "lock_timeout" {
-		p.SetsLockTimeout = true
+	if name == "set_config" && len(call.Args) == 3 && call.Args[0].GetAConst().GetSval().GetSval() == "lock_timeout" {
+		isLocal := call.Args[2].GetAConst().GetBoolval()
+		p.addSetting(&pg.VariableSetStmt{Name: "lock_timeout", Args: call.Args[1:2], IsLocal: isLocal == nil || isLocal.Boolval})
+	}
+}
+
+func (p *parser) addSetting(set *pg.VariableSetStmt) {
+	p.SetsRole = p.SetsRole || set.Name == "role"
+	if set.Name == "lock_timeout" || set.Kind == pg.VariableSetKind_VAR_RESET_ALL {
+		p.LockTimeout = &TimeoutSetting{Seconds: risk.LockTimeoutAfter(set, 0), IsLocal: set.IsLocal}
 	}
 }
 

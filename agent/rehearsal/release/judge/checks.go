@@ -190,7 +190,7 @@ func (m *MigrationFacts) text() string {
 	var text strings.Builder
 	for _, s := range m.Steps {
 		isBookkeeping := slices.ContainsFunc(s.Facts.Writes, func(w facts.Write) bool { return ledger.IsToolTable(w.Table) })
-		onlySetsTimeout := s.Facts.SetsLockTimeout && strings.HasPrefix(lexer.Outline(s.Text), "set ")
+		onlySetsTimeout := s.Facts.LockTimeout != nil && strings.HasPrefix(lexer.Outline(s.Text), "set ")
 		if isChange := m.Kind == Script || s.IsChange; isChange && !isBookkeeping && !onlySetsTimeout && !s.IsRetry {
 			text.WriteString(strings.Join(strings.Fields(s.Text), " ") + ";")
 		}

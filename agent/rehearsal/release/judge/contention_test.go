@@ -71,7 +71,7 @@ func TestRecurringLongTransactionsRequireALockTimeout(t *testing.T) {
 		{"finished job", readers(slices.Concat(ages, make([]float64, 15))...), pass, ""},
 		{"rare job", readers(slices.Repeat(append(make([]float64, 59), 5), 6)...), pass, "held for up to"},
 		{"unknown timeout", truncate, unknown, "queue"},
-		{"unknown timeout that is set", all(truncate, onlyStep("SET lock_timeout = 9")), pass, ""},
+		{"unknown timeout that is set", all(truncate, lastRequestTimesOut(time.Second)), pass, ""},
 	})
 }
 

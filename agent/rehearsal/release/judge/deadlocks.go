@@ -163,3 +163,15 @@ func findInversion(requests map[string]LockRequest, writes []string) (first, lat
 	}
 	return first, later
 }
+
+// strongestHold returns the strongest lock on a table that polling has seen, if any.
+func strongestHold(holds []LockHold, oid uint32) (strongest LockHold) {
+	for _, h := range holds {
+		isLonger := h.Mode == strongest.Mode && h.Held > strongest.Held
+		isStronger := h.Mode > strongest.Mode || isLonger
+		if h.OID == oid && isStronger {
+			strongest = h
+		}
+	}
+	return strongest
+}

@@ -30,8 +30,8 @@ type Contention struct {
 	IsTrial           bool // the samples cover only seconds
 }
 
-// LockRequest is a transaction's first request for a lock of some mode that blocks writes. Only OID and Table are set if the table was
-// locked only by commands without event triggers, such as TRUNCATE.
+// LockRequest is a transaction's first request for a lock of some mode that blocks writes. Mode and At are not set if only
+// polling has seen the lock, because its command, such as TRUNCATE, fires no event trigger.
 type LockRequest struct {
 	Step        int
 	Transaction string
@@ -73,11 +73,9 @@ func (ch queueCheck) run() outcome {
 	var found findings
 	var remark string
 	for _, r := range ch.Contention.Requests {
-		h := LockHold{OID: r.OID, Mode: risk.ParseLock(r.Mode)}
+		h := ch.holdOf(r)
 		verdict := report.Fail
-		if r.Mode == "" { // the timeout is unknown
-			h = strongestHold(ch.Holds, r.OID)
-			r.Step = h.Step
+		if r.Mode == "" { // it may have had a timeout that was not seen
 			verdict = report.Unknown
 		}
 		share, longest := ch.Contention.longTransactions(r.Table, h.Mode, ch.MaxBlock)
@@ -91,7 +89,7 @@ func (ch queueCheck) run() outcome {
 
 		cause := report.CauseAbout(ch.Steps[r.Step].Text, fmt.Sprintf(
 			"needs %s on %s, which transactions on the primary have held for up to %s", h.Mode, r.Table, units.Seconds(longest)))
-		if r.givesUpWithin(ch.MaxBlock) || ch.mayHaveTimeout(r) {
+		if r.givesUpWithin(ch.MaxBlock) {
 			remark = cause + ", so its timeout may expire, and the deployment then needs retries"
 			continue
 		}
@@ -163,11 +161,11 @@ func (ch queueCheck) timeoutFromOutside() time.Duration {
 }
 
 func setsLockTimeout(steps []Step) bool {
-	return slices.ContainsFunc(steps, func(s Step) bool { return s.Facts.SetsLockTimeout })
+	return slices.ContainsFunc(steps, func(s Step) bool { return s.Facts.LockTimeout != nil && s.Facts.LockTimeout.Seconds > 0 })
 }
 
 func (ch queueCheck) blocksCalls(r LockRequest) bool {
-	return ch.blocking.blockedBy(LockHold{OID: r.OID, Mode: risk.ParseLock(r.Mode)}) != ""
+	return ch.blocking.blockedBy(ch.holdOf(r)) != ""
 }
 
 // objectToMissingTimeout points to the first of the steps that need a timeout.
@@ -206,21 +204,18 @@ func (ch queueCheck) longStatements(h LockHold) (share, longest float64) {
 	return min(share, 1), longest
 }
 
-// mayHaveTimeout reports whether the migration sets lock_timeout, if the timeout of a request is unknown.
-func (ch queueCheck) mayHaveTimeout(r LockRequest) bool {
-	return r.Mode == "" && setsLockTimeout(ch.Steps)
-}
-
-// strongestHold returns the strongest lock on a table that polling has seen, if any.
-func strongestHold(holds []LockHold, oid uint32) (strongest LockHold) {
-	for _, h := range holds {
-		isLonger := h.Mode == strongest.Mode && h.Held > strongest.Held
-		isStronger := h.Mode > strongest.Mode || isLonger
-		if h.OID == oid && isStronger {
-			strongest = h
+// holdOf returns the lock that a request is for.
+func (ch queueCheck) holdOf(r LockRequest) LockHold {
+	hold := LockHold{OID: r.OID, Mode: risk.ParseLock(r.Mode)}
+	if r.Mode != "" {
+		return hold
+	}
+	for _, h := range ch.Holds {
+		if h.OID == r.OID && h.Step == r.Step {
+			hold.Mode = max(hold.Mode, h.Mode)
 		}
 	}
-	return strongest
+	return hold
 }
 
 // longTransactions returns the probability that a lock request waits for longer than limit, and the highest age in seconds
@@ -284,7 +279,7 @@ func (ch queueCheck) stepsThatNeedTimeout() (steps []int) {
 		coversRequest := func(other LockRequest) bool {
 			return other.OID == r.OID && other.Transaction == r.Transaction && other.givesUpWithin(ch.MaxBlock)
 		}
-		blocksCalls := risk.ParseLock(r.Mode).BlocksWrites() && ch.blocksCalls(r)
+		blocksCalls := ch.holdOf(r).Mode.BlocksWrites() && ch.blocksCalls(r)
 		if blocksCalls && !slices.ContainsFunc(ch.Contention.Requests, coversRequest) {
 			steps = append(steps, r.Step)
 		}
@@ -299,7 +294,7 @@ func (ch queueCheck) stepsThatNeedTimeout() (steps []int) {
 		givesUp := func(r LockRequest) bool {
 			// Only the requests for tables are known. A statement that locks an index locks its table first.
 			isForTable := isOnIndex && ch.Owners.Of(difference.LastName(r.Table)).HasAny(ch.Owners[difference.LastName(h.Relation)]...)
-			return (r.OID == h.OID || isForTable) && (r.givesUpWithin(ch.MaxBlock) || ch.mayHaveTimeout(r))
+			return (r.OID == h.OID || isForTable) && r.givesUpWithin(ch.MaxBlock)
 		}
 		blocksCalls := h.Mode.BlocksWrites() && ch.blocking.blockedBy(h) != ""
 		if blocksCalls && !slices.ContainsFunc(ch.Contention.Requests, givesUp) {

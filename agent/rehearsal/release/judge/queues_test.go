@@ -57,7 +57,8 @@ func TestTrialJudgesTheLockQueueByItsSamples(t *testing.T) {
 			r.Contention.Requests = append(r.Contention.Requests, later)
 		}), unknown, "without a lock_timeout"},
 		{"TRUNCATE", truncate, unknown, "no samples"},
-		{"TRUNCATE with a timeout", all(truncate, onlyStep("SET lock_timeout = 9")), pass, ""},
+		{"TRUNCATE with a timeout", all(truncate, lastRequestTimesOut(time.Second)), pass, ""},
+		{"TRUNCATE, and a timeout that does not cover it", all(truncate, onlyStep("SET lock_timeout = 9")), unknown, "no samples"},
 	})
 }
 

@@ -215,16 +215,17 @@ type Work map[string]float64
 
 // LockHold is the longest time for which a step held a lock that can block others.
 type LockHold struct {
-	Step     int
-	LastStep int // that began while the lock was held
-	OID      uint32
-	Relation string
-	Mode     risk.Lock
-	Held     time.Duration
-	Released time.Time     // by the agent's clock
-	Delayed  time.Duration // the part of Held in which the tool waited for a CPU, or for the agent's polls
-	Used     host.CPUTimes // by the session meanwhile
-	Rows     int64         // of the table, updated or deleted by the transaction
+	Step      int
+	FirstStep int // of its transaction
+	LastStep  int // that began while the lock was held
+	OID       uint32
+	Relation  string
+	Mode      risk.Lock
+	Held      time.Duration
+	Released  time.Time     // by the agent's clock
+	Delayed   time.Duration // the part of Held in which the tool waited for a CPU, or for the agent's polls
+	Used      host.CPUTimes // by the session meanwhile
+	Rows      int64         // of the table, updated or deleted by the transaction
 }
 
 // CommandRun describes how a command and its sessions ended.
