@@ -21,7 +21,7 @@ jobs:
       matrix:
         name: [lint, test, extended, race, faults, newest]
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup

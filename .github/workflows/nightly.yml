@@ -29,7 +29,7 @@ jobs:
         run: |
           apt-get update && apt-get install -y --no-install-recommends ca-certificates git iproute2 make sudo
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
           fetch-depth: 0 # for earlier releases
