@@ -33,6 +33,8 @@ type fsmAdapter struct {
 	learn   func(history string) // called when the history ID changes
 	history string
 	applied notifier // signaled when the applied index advances
+
+	rejected error // why the FSM has rejected a snapshot
 }
 
 func (a *fsmAdapter) notifyApplied() {
@@ -66,14 +68,19 @@ func (a *fsmAdapter) Snapshot() (raft.FSMSnapshot, error) {
 	return snapshot(bytes), err
 }
 
+// Restore accepts no snapshot once the FSM has rejected one. Raft would otherwise start from an older snapshot, and so hide that a
+// later release has written the directory. It skips a damaged file by its checksum, without calling Restore.
 func (a *fsmAdapter) Restore(r io.ReadCloser) error {
 	defer func() { _ = r.Close() }()
+	if a.rejected != nil {
+		return a.rejected
+	}
 	b, err := io.ReadAll(r)
 	if err != nil {
 		return fmt.Errorf("read a snapshot: %w", err)
 	}
-	if err := a.fsm.Restore(b); err != nil {
-		return err
+	if a.rejected = a.fsm.Restore(b); a.rejected != nil {
+		return a.rejected
 	}
 	a.notifyApplied()
 	return nil

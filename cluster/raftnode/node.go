@@ -185,7 +185,7 @@ func (n *Node) open() error {
 
 	n.fsm = &fsmAdapter{fsm: o.FSM, fatal: o.Fatal, learn: n.storeHistory}
 	if n.raft, err = raft.NewRaft(o.raftConfig(logger), n.fsm, store, store, snaps, n.trans); err != nil {
-		return fmt.Errorf("start raft: %w", err)
+		return fmt.Errorf("start raft: %w", cmp.Or(n.fsm.rejected, err))
 	}
 	n.raft.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool {
 		if _, ok := o.Data.(raft.LeaderObservation); ok {

@@ -359,6 +359,46 @@ func TestUnknownEntryHaltsNode(t *testing.T) {
 	}
 }
 
+// earlierFSM cannot read a snapshot that has the line "later".
+type earlierFSM struct{ listFSM }
+
+var errLaterSnapshot = errors.New("a later release has written the snapshot")
+
+func (f *earlierFSM) Restore(b []byte) error {
+	if strings.Contains(string(b), "later") {
+		return errLaterSnapshot
+	}
+	return f.listFSM.Restore(b)
+}
+
+func TestSnapshotOfALaterReleaseIsRefusedAlthoughAnOlderOneExists(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	n, err := New(Options{ID: "a", Dir: dir, FSM: &listFSM{}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, entry := range []string{"earlier", "later"} {
+		pacetest.Eventually(t, "an entry is accepted", func() bool {
+			_, _, err := n.Apply(t.Context(), []byte(entry))
+			return err == nil
+		})
+		if err := n.Snapshot(); err != nil {
+			t.Error(err)
+		}
+	}
+	if err := n.Close(); err != nil {
+		t.Fatal(err)
+	}
+
+	if n, err = New(Options{ID: "a", Dir: dir, FSM: &earlierFSM{}}); err == nil {
+		_ = n.Close()
+	}
+	if !errors.Is(err, errLaterSnapshot) {
+		t.Errorf("New = %v, want %q", err, errLaterSnapshot)
+	}
+}
+
 // slowStore is a log store whose disk hangs until it is let go.
 type slowStore struct {
 	logStore
