@@ -134,8 +134,12 @@ func isAddress(v []byte) bool {
 	return err == nil && !a.Is4In6()
 }
 
+func startsLikeIBAN(v []byte) bool {
+	return len(v) >= 15 && v[0]|0x20 >= 'a' && v[1]|0x20 >= 'a' && isDigit(v[2]) && isDigit(v[3])
+}
+
 func isIBAN(v []byte) bool {
-	return v[0]|0x20 >= 'a' && v[1]|0x20 >= 'a' && isDigit(v[2]) && isDigit(v[3]) &&
+	return startsLikeIBAN(v) &&
 		!slices.ContainsFunc(v, func(b byte) bool { return b != ' ' && positionOf(rune(b)).radix == 0 }) &&
 		ibanCheck(v) == int(v[2]-'0')*10+int(v[3]-'0')
 }

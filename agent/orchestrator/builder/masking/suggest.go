@@ -26,33 +26,36 @@ type Suggestion struct {
 }
 
 // textDetectors lists the kinds of personal data, each with patterns for column names and values and a masking method.
-// For a strong pattern, one matching value is sufficient.
+// A fifth of a column's candidates must match, or else of all its values. So one email address is sufficient, while the random
+// tokens that have an IBAN's check digits by chance are not.
 var textDetectors = []struct {
-	what    string
-	name    *regexp.Regexp
-	value   func(v []byte) bool
-	strong  bool
-	method  Method
-	textual bool
+	what      string
+	name      *regexp.Regexp
+	value     func(v []byte) bool
+	candidate func(v []byte) bool
+	method    Method
+	textual   bool
 }{
-	{"email", regexp.MustCompile(`e?mail`), regexp.MustCompile(`[\w.+-]+@[\w-]+\.\w+`).Match, true, Email, true},
-	{"iban", regexp.MustCompile(`iban|bank_?acc|account_?n(o|um)`), func(v []byte) bool { return formOf(v) == iban }, true,
-		Text, true},
-	{"card", regexp.MustCompile(`card_?n|cc_?num|(^|_)pan$`), isCard, false, Digits, true},
+	{"email", regexp.MustCompile(`e?mail`), emailInText.Match, emailInText.Match, Email, true},
+	{"iban", regexp.MustCompile(`iban|bank_?acc|account_?n(o|um)`), func(v []byte) bool { return formOf(v) == iban },
+		startsLikeIBAN, Text, true},
+	{"card", regexp.MustCompile(`card_?n|cc_?num|(^|_)pan$`), isCard, nil, Digits, true},
 	{"ip address", regexp.MustCompile(`(^|_)ip(_?addr\w*)?$|remote_?(addr|host)|client_?addr`),
-		func(v []byte) bool { f := formOf(v); return f == ip4 || f == ip6 }, false, Default, true},
+		func(v []byte) bool { f := formOf(v); return f == ip4 || f == ip6 }, nil, Default, true},
 	{"phone", regexp.MustCompile(`phone|mobile|(^|_)(tel|fax|cell)(_|$)|msisdn`),
-		regexp.MustCompile(`^(\+|00?)[1-9][\d ()/.-]{6,18}$`).Match, false, Digits, true},
-	{"birth date", birthDate, nil, false, Default, false},
+		regexp.MustCompile(`^(\+|00?)[1-9][\d ()/.-]{6,18}$`).Match, nil, Digits, true},
+	{"birth date", birthDate, nil, nil, Default, false},
 	{"identity number", regexp.MustCompile(`(^|_)ssn|social_?sec|tax_?(id|no|num)|passport|national_?id|licen[cs]e_?no`),
-		nil, false, Default, false},
-	{"secret", regexp.MustCompile(`passw|secret|token|api_?key|private_?key`), nil, false, Hash, true},
+		nil, nil, Default, false},
+	{"secret", regexp.MustCompile(`passw|secret|token|api_?key|private_?key`), nil, nil, Hash, true},
 	{"address", regexp.MustCompile(`address|street|city|(^|_)zip|post(al)?_?code|latitude|longitude`),
-		nil, false, Default, false},
+		nil, nil, Default, false},
 	{"name", regexp.MustCompile(`(first|last|full|sur|middle|given|family|maiden|nick|user|display|` +
 		`customer|contact|person)_?name$`),
-		regexp.MustCompile(`^\p{Lu}\p{Ll}+( \p{Lu}[\p{L}.]*)? \p{Lu}[\p{L}'-]+$`).Match, false, Name, true},
+		regexp.MustCompile(`^\p{Lu}\p{Ll}+( \p{Lu}[\p{L}.]*)? \p{Lu}[\p{L}'-]+$`).Match, nil, Name, true},
 }
+
+var emailInText = regexp.MustCompile(`[\w.+-]+@[\w-]+\.\w+`)
 
 func isCard(v []byte) bool {
 	digits := strings.ReplaceAll(strings.ReplaceAll(string(v), " ", ""), "-", "")
@@ -217,7 +220,11 @@ func detect(name, typeName string, c columnSample) (Suggestion, bool) {
 		if c.text && l.value != nil {
 			matches = c.count(l.value)
 		}
-		if !named && (matches == 0 || !l.strong && matches*5 < values) {
+		candidates := values
+		if matches > 0 && l.candidate != nil {
+			candidates = c.count(l.candidate)
+		}
+		if !named && (matches == 0 || matches*5 < candidates) {
 			continue
 		}
 

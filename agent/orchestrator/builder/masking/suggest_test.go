@@ -1,6 +1,7 @@
 package masking
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"strings"
 	"testing"
@@ -67,6 +68,26 @@ func TestSuggestFindsPersonalColumnsWithoutShowingValues(t *testing.T) {
 }
 
 // TestSuggestReadsSeveralBatches checks that small batches and partitions add up to the first 1,000 rows.
+func TestRandomTokensAreNotTakenForIBANs(t *testing.T) {
+	t.Parallel()
+	tokens, notes := columnSample{text: true}, columnSample{text: true}
+	for i := range 5000 {
+		tokens.values = append(tokens.values, fmt.Appendf(nil, "%.16x", sha256.Sum256(fmt.Append(nil, i))))
+		notes.values = append(notes.values, fmt.Appendf(nil, "the order number %d", i))
+	}
+	if tokens.count(func(v []byte) bool { return formOf(v) == iban }) == 0 {
+		t.Fatal("no token has the check digits of an IBAN, want some")
+	}
+	if got, isFound := detect("digest", "text", tokens); isFound {
+		t.Errorf("random tokens: got %+v, want no suggestion", got)
+	}
+
+	notes.values[0] = []byte("DE89370400440532013000")
+	if got, _ := detect("note", "text", notes); got.Looks != "iban" {
+		t.Errorf("one IBAN among notes: got %+v, want iban", got)
+	}
+}
+
 func TestSuggestReadsSeveralBatches(t *testing.T) {
 	t.Parallel()
 	plan := Plan{Tables: []Table{{Relation: "public.t", Open: []string{"contact"}, Partitions: []string{"public.a", "public.b"}}}}
