@@ -59,7 +59,8 @@ func (c passwdCommand) Run(ctx context.Context, t terminal.Streams) error {
 		return errors.New("the password is empty")
 	}
 
-	return changeUser(c.File, c.Login, func(u *config.User) {
+	_, absence := os.Stat(c.File)
+	err = changeUser(c.File, c.Login, func(u *config.User) {
 		u.Verifier = auth.Verifier(password)
 		for _, f := range []struct{ to, given *string }{{&u.Account, c.Account}, {&u.Person, c.Person}, {&u.Role, c.Role},
 			{&u.Access, c.Access}, {&u.Certificate, c.Certificate}} {
@@ -68,6 +69,10 @@ func (c passwdCommand) Run(ctx context.Context, t terminal.Streams) error {
 			}
 		}
 	})
+	if err == nil && errors.Is(absence, os.ErrNotExist) {
+		fmt.Fprintf(t.Err, "Created the users file %s. To change the logins of an existing agent, give its users-file with --file.\n", c.File)
+	}
+	return err
 }
 
 // askPassword prompts twice on a terminal, and otherwise reads one line.

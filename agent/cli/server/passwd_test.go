@@ -19,6 +19,12 @@ func TestPasswdKeepsNamesInAnyScript(t *testing.T) {
 		return code, out.String()
 	}
 
+	for _, isNew := range []bool{true, false} {
+		if _, out := passwd("josé"); strings.Contains(out, "Created the users file "+file) != isNew {
+			t.Errorf("the file is new: %t, but the output is %q", isNew, out)
+		}
+	}
+
 	for _, person := range []string{"José Núñez", "Sinéad O'Brien", "李 小龙", "Jose\u0301 Nu\u0301n\u0303ez"} {
 		if code, out := passwd("--account", "data_owner", "--person", person, "josé"); code != 0 {
 			t.Fatalf("%s: exit status %d, want 0: %s", person, code, out)

@@ -157,8 +157,8 @@ func (s *setup) requireWALLimit(ctx context.Context) error {
 			return err
 		}
 		if time.Now().After(deadline) || !pace.Sleep(ctx, 50*time.Millisecond) {
-			return sqlerr.New(sqlerr.ObjectNotInState, "the agent is not started, because its slot could fill the primary's disk "+
-				"with WAL while it is stopped").
+			return sqlerr.New(sqlerr.ObjectNotInState, "setup does not start the agent, because its slot could fill the primary's "+
+				"disk with WAL while it is stopped").
 				WithHint("Set max_slot_wal_keep_size as shown above, or as a superuser give --wal-limit SIZE, and run foreshadow " +
 					"setup again. To accept the risk, give --wal-limit unlimited.")
 		}
