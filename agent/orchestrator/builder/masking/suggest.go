@@ -26,8 +26,8 @@ type Suggestion struct {
 }
 
 // textDetectors lists the kinds of personal data, each with patterns for column names and values and a masking method.
-// A fifth of a column's candidates must match, or else of all its values. So one email address is sufficient, while the random
-// tokens that have an IBAN's check digits by chance are not.
+// Without a matching name, a fifth of the values that candidate selects must match; nil selects all values. One email address is
+// therefore sufficient, while a few random tokens that have the check digits of an IBAN by chance are not.
 var textDetectors = []struct {
 	what      string
 	name      *regexp.Regexp
