@@ -59,7 +59,7 @@ func (c passwdCommand) Run(ctx context.Context, t terminal.Streams) error {
 		return errors.New("the password is empty")
 	}
 
-	_, absence := os.Stat(c.File)
+	_, statErr := os.Stat(c.File)
 	err = changeUser(c.File, c.Login, func(u *config.User) {
 		u.Verifier = auth.Verifier(password)
 		for _, f := range []struct{ to, given *string }{{&u.Account, c.Account}, {&u.Person, c.Person}, {&u.Role, c.Role},
@@ -69,7 +69,7 @@ func (c passwdCommand) Run(ctx context.Context, t terminal.Streams) error {
 			}
 		}
 	})
-	if err == nil && errors.Is(absence, os.ErrNotExist) {
+	if err == nil && errors.Is(statErr, os.ErrNotExist) {
 		fmt.Fprintf(t.Err, "Created the users file %s. To change the logins of an existing agent, give its users-file with --file.\n", c.File)
 	}
 	return err
